@@ -446,6 +446,9 @@ gossip_status gossip_config_load(gossip_config config,
 #define GOSSIP_WAIT_LISTENING 9
 // Value of `wait`: the node is synced, and the send buffer has room for a value of `number` bytes.
 #define GOSSIP_WAIT_SEND_ROOM 11
+// Value of `wait`: the responsive receivers have queued every message sent before the watch began,
+// so it precedes later messages of any member. A receiver that is silent for 250 ms is skipped.
+#define GOSSIP_WAIT_DELIVERED 12
 
 // Opens a node: binds its sockets and starts to join the cluster, without waiting for a peer.
 // Waits for a look-up only if the setting `bind` has a host name.
@@ -2184,6 +2187,17 @@ gossip_status gossip_listeners(gossip_node node,
                                gossip_table **out,
                                char *errbuf,
                                size_t errbuf_len);
+
+// Like gossip_listeners for one topic, but includes the dead members for which messages are still
+// queued (the setting message_grace).
+//
+// Free *out with gossip_table_free. GOSSIP_ERR_INVALID_KEY.
+gossip_status gossip_listeners_with_grace(gossip_node node,
+                                          const char *topic,
+                                          size_t topic_len,
+                                          gossip_table **out,
+                                          char *errbuf,
+                                          size_t errbuf_len);
 
 
 /* ---- requests: messages that are answered within a deadline ---- */

@@ -242,6 +242,8 @@ package clustergossip
 // #cgo nocallback shim_send_by_key
 // #cgo noescape shim_listeners
 // #cgo nocallback shim_listeners
+// #cgo noescape shim_listeners_with_grace
+// #cgo nocallback shim_listeners_with_grace
 // #cgo noescape shim_watch_request
 // #cgo nocallback shim_watch_request
 // #cgo noescape shim_watch_request_by_key
@@ -1134,6 +1136,13 @@ func gossip_send_by_key(node nodeID, key []byte, topic string, valueKind int32,
 // Lists the present members that listen on a topic, or on any topic if it is NULL.
 func gossip_listeners(node nodeID, topic *string) ([]row, error) {
 	result := C.shim_listeners(node.c(), optionalChars(topic), C.size_t(optionalLen(topic)))
+	return takeTable(&result)
+}
+
+// Like gossip_listeners for one topic, but includes the dead members for which messages are still
+// queued (the setting message_grace).
+func gossip_listeners_with_grace(node nodeID, topic string) ([]row, error) {
+	result := C.shim_listeners_with_grace(node.c(), chars(topic), C.size_t(len(topic)))
 	return takeTable(&result)
 }
 

@@ -69,6 +69,10 @@ const waitListening = C.GOSSIP_WAIT_LISTENING
 // Value of `wait`: the node is synced, and the send buffer has room for a value of `number` bytes.
 const waitSendRoom = C.GOSSIP_WAIT_SEND_ROOM
 
+// Value of `wait`: the responsive receivers have queued every message sent before the watch began,
+// so it precedes later messages of any member. A receiver that is silent for 250 ms is skipped.
+const waitDelivered = C.GOSSIP_WAIT_DELIVERED
+
 // Flag of gossip_get and gossip_members_get: include dead, departed and banned members, whose state
 // is kept for departed_grace.
 const getDeparted = C.GOSSIP_GET_DEPARTED

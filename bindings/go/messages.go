@@ -109,6 +109,16 @@ func (n *Node) Listeners(topic string) (ids []string, err error) {
 	return ids, err
 }
 
+// ListenersWithGrace is like [Node.Listeners], but includes dead members within their MessageGrace.
+func (n *Node) ListenersWithGrace(topic string) (ids []string, err error) {
+	defer runtime.KeepAlive(n)
+	rows, err := gossip_listeners_with_grace(n.id, topic)
+	for _, row := range rows {
+		ids = append(ids, row.texts[1])
+	}
+	return ids, err
+}
+
 // Send sends a message, and returns the number of receivers. It never waits: after ErrLimit, call
 // [Node.WaitSendRoom] and send again.
 func (n *Node) Send(to To, topic string, value Value) (int, error) {
@@ -173,6 +183,9 @@ func (n *Node) WaitListening(ctx context.Context) error { return n.await(ctx, wa
 
 // WaitSent waits until all messages sent so far are acknowledged or dropped.
 func (n *Node) WaitSent(ctx context.Context) error { return n.await(ctx, waitSent, 0) }
+
+// WaitDelivered waits until responsive receivers have queued all messages sent so far.
+func (n *Node) WaitDelivered(ctx context.Context) error { return n.await(ctx, waitDelivered, 0) }
 
 // WaitSendRoom waits until the node is synced and size bytes fit into the send buffer.
 func (n *Node) WaitSendRoom(ctx context.Context, size int) error {

@@ -53,6 +53,21 @@ func TestMessagesReachTheSelectedListeners(t *testing.T) {
 	}
 }
 
+func TestDeliveredMessagePrecedesALaterOne(t *testing.T) {
+	a, b := pair(t)
+	messages := listen(t, a, b, cg.ListenOptions{})
+	if ids, err := a.ListenersWithGrace("t"); err != nil || len(ids) != 1 {
+		t.Errorf("the listeners are %v: %v", ids, err)
+	}
+	sendTo(t, a, cg.ToAll(), cg.Bytes{1}, 1)
+	must(t, a.WaitDelivered(patient(t)))
+	sendTo(t, b, cg.ToAll(), cg.Bytes{2}, 1)
+	got, err := messages.Take(patient(t))
+	if err != nil || got[0].Member != a.ID() {
+		t.Errorf("the messages are %v: %v", got, err)
+	}
+}
+
 func TestMessagesToASlowListenerLeaveAGap(t *testing.T) {
 	a, b := pair(t)
 	must(t, b.Reconfigure(cg.Config{"max_message_buffer": "8MiB"}))

@@ -206,4 +206,7 @@ type Options struct {
 	// How long a change of the registry can take to reach every member. Default: 0ms. Allowed:
 	// 0ms..24h.
 	RegistryTtl time.Duration `gossip:"registry_ttl"`
+	// How long messages are still queued for a listener that was declared dead without evidence
+	// that its process has exited. Default: 0ms. Allowed: 0ms..24h.
+	MessageGrace time.Duration `gossip:"message_grace"`
 }

@@ -1492,6 +1492,19 @@ static inline shim_result shim_listeners(gossip_node node, const char *topic, si
     return result;
 }
 
+static inline shim_result shim_listeners_with_grace(gossip_node node, const char *topic,
+    size_t topic_len)
+{
+    shim_result result = {0};
+    gossip_table *object = NULL;
+    if (result.status == GOSSIP_OK) {
+        result.status = gossip_listeners_with_grace(node, topic, topic_len, &object, NULL, 0);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
+    result.object = object;
+    return result;
+}
+
 static inline shim_result shim_watch_request(gossip_node node, const char *member,
     size_t member_len, const char *topic, size_t topic_len, int32_t value_kind,
     const char *type_url, size_t type_url_len, const char *value, size_t value_len, uint32_t flags,

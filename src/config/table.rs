@@ -133,10 +133,10 @@ settings! {
         53 profile: Profile = "lan", Choice(&Profile::ALL) in "local lan wan", Fixed;
 
         /// Configures this node to carry messages between the workers of a web application. The
-        /// framework adapters turn it on. It requires a cluster name, and changes three defaults:
-        /// bind to 127.0.0.1:4711-4774, bootstrap_timeout to 500ms and leave_timeout to 5s. With
-        /// seeds, bind is :4711-4774 and bootstrap_timeout is 2s. A node that knows no listener
-        /// also waits up to 30 s for paused workers before it bootstraps.
+        /// framework adapters turn it on. It requires a cluster name, and changes four defaults:
+        /// bind to 127.0.0.1:4711-4774, bootstrap_timeout to 500ms, leave_timeout to 5s and
+        /// message_grace to 90s. With seeds, bind is :4711-4774 and bootstrap_timeout is 2s. A node
+        /// that knows no listener also waits up to 30 s for paused workers before it bootstraps.
         71 backplane: bool = "off", Switch in "on off", Fixed;
     }
 
@@ -453,6 +453,13 @@ settings! {
         /// for 2 s, and otherwise fails with GOSSIP_ERR_LIMIT. A full receiver drops the oldest
         /// messages of its fullest listener. Listeners see a gap for dropped messages.
         70 max_message_buffer: usize = "64MiB", Size in "64KiB..1GiB", Live;
+
+        /// How long messages are still queued for a listener that was declared dead without
+        /// evidence that its process has exited. If it returns in time, it receives them, so a
+        /// network outage or a pause loses nothing. Set it on senders and listeners. These messages
+        /// are the first to be dropped if max_message_buffer is full. The effective value is at
+        /// most departed_grace.
+        74 message_grace: Duration = "0ms", Time in "0ms..24h", Fixed;
     }
 
     "Split-brain resolver" {

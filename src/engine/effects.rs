@@ -24,6 +24,10 @@ pub(super) enum Effect {
     DepartureReported(LifeId),
     /// The ban of a member has started or ended.
     BanChanged(LifeId),
+    /// A member was added to the table. `was_dead`: this node had heard of its death.
+    Added { life: LifeId, was_dead: bool },
+    /// A peer claims that this incarnation of this node is dead.
+    DeclaredDead(u64),
     /// A member has returned that counted as dead.
     Returned,
     /// A voter that an election needs has terminated. The seeds may lead to its replacement.

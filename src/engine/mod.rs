@@ -360,6 +360,8 @@ impl Engine {
             match effect {
                 Effect::StatusChanged(life) => self.on_status_changed(life),
                 Effect::DepartureReported(life) => self.messaging.on_departure(cx, life),
+                Effect::Added { life, was_dead } => self.messaging.on_added(cx, life, was_dead),
+                Effect::DeclaredDead(incarnation) => self.messaging.on_own_death(cx, incarnation),
                 Effect::BanChanged(life) => self.messaging.on_member_changed(cx, life),
                 Effect::VoterTerminated => {
                     self.joining.seeds.retry_within(cx, std::time::Duration::ZERO)

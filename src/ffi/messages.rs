@@ -264,10 +264,39 @@ pub unsafe extern "C" fn gossip_listeners(
             let place = input::out(out)?;
             let topic = if topic.is_null() { None } else { Some(self::topic(topic, topic_len)?) };
             let listeners = handle::get::<NodeObject>(node.id)?.node.listeners(topic)?;
-            let row = |one: &Listener| Row::new([&one.topic, &one.member], one.replies.into());
-            let rows = listeners.iter().map(row).collect();
-            place.put(Box::into_raw(Box::new(gossip_table { rows })));
+            place.put(listener_table(&listeners));
             Ok(())
         })
     }
+}
+
+/// Like gossip_listeners for one topic, but includes the dead members for which messages are still
+/// queued (the setting message_grace).
+///
+/// Free *out with gossip_table_free. GOSSIP_ERR_INVALID_KEY.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn gossip_listeners_with_grace(
+    node: gossip_node,
+    topic: *const c_char,
+    topic_len: usize,
+    out: *mut *mut gossip_table,
+    errbuf: *mut c_char,
+    errbuf_len: usize,
+) -> gossip_status {
+    // SAFETY: the caller passes pointers that match their lengths or end with a NUL, and places for
+    // the results, or NULL.
+    unsafe {
+        guard_err(errbuf, errbuf_len, || {
+            let place = input::out(out)?;
+            let topic = self::topic(topic, topic_len)?;
+            let listeners = handle::get::<NodeObject>(node.id)?.node.listeners_with_grace(topic)?;
+            place.put(listener_table(&listeners));
+            Ok(())
+        })
+    }
+}
+
+fn listener_table(listeners: &[Listener]) -> *mut gossip_table {
+    let row = |one: &Listener| Row::new([&one.topic, &one.member], one.replies.into());
+    Box::into_raw(Box::new(gossip_table { rows: listeners.iter().map(row).collect() }))
 }

@@ -77,6 +77,9 @@ pub const GOSSIP_WAIT_SENT: i32 = 7;
 pub const GOSSIP_WAIT_LISTENING: i32 = 9;
 /// Value of `wait`: the node is synced, and the send buffer has room for a value of `number` bytes.
 pub const GOSSIP_WAIT_SEND_ROOM: i32 = 11;
+/// Value of `wait`: the responsive receivers have queued every message sent before the watch began,
+/// so it precedes later messages of any member. A receiver that is silent for 250 ms is skipped.
+pub const GOSSIP_WAIT_DELIVERED: i32 = 12;
 
 /// The goal that one of `GOSSIP_WAIT_*` names.
 pub(super) fn goal(wait: i32, number: u64) -> Result<Goal> {
@@ -91,6 +94,7 @@ pub(super) fn goal(wait: i32, number: u64) -> Result<Goal> {
         GOSSIP_WAIT_SAVED => Ok(Goal::Saved),
         GOSSIP_WAIT_ANNOUNCED => Ok(Goal::Announced),
         GOSSIP_WAIT_SENT => Ok(Goal::Sent(usize::try_from(number).unwrap_or(usize::MAX))),
+        GOSSIP_WAIT_DELIVERED => Ok(Goal::Delivered),
         GOSSIP_WAIT_LISTENING => Ok(Goal::Listening),
         GOSSIP_WAIT_SEND_ROOM => Ok(Goal::SendRoom(usize::try_from(number).unwrap_or(usize::MAX))),
         _ => Err(invalid(format!("wait is {wait}; use one of GOSSIP_WAIT_*"))),

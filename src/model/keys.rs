@@ -25,6 +25,8 @@ pub mod key {
     pub const VOTE: &str = "cluster:vote";
     /// Present once the member is synced and has held a shared value, so that it may inherit them.
     pub const SHARES: &str = "cluster:shares";
+    /// Present if the member has a `message_grace`.
+    pub const GRACE: &str = "cluster:grace";
     /// The version of the library that the member runs, as text.
     pub const VERSION: &str = "cluster:version";
     /// The member's current warnings, as text.
@@ -33,9 +35,9 @@ pub mod key {
     pub const SEAL: &str = "cluster:seal";
 
     /// All reserved keys.
-    pub const ALL: [&str; 12] = [
+    pub const ALL: [&str; 13] = [
         TOPOLOGY, HEARTBEAT, LEFT, BANNED, PATHS, NAME, ROSTER, VOTE, SHARES, VERSION, WARNINGS,
-        SEAL,
+        SEAL, GRACE,
     ];
 }
 

@@ -35,6 +35,8 @@ pub(crate) enum Goal {
     Announced,
     /// At most this many bytes of messages are unacknowledged. With 0, later messages do not count.
     Sent(usize),
+    /// The responsive receivers have queued the messages that were sent before the wait began.
+    Delivered,
     /// The node is synced, and the send buffer has room for a value of this size.
     SendRoom(usize),
     /// The peers know the listeners that the node had when the wait began.
@@ -45,20 +47,27 @@ impl Goal {
     /// Result of a wait, if the goal is reached or cannot be reached any more. Never `Timeout`.
     /// `ticket` identifies the save or announcement that the wait needs, once it is requested.
     fn look(self, store: &Store, ticket: &OnceLock<u64>) -> Option<Result<()>> {
+        let messages = || *ticket.get_or_init(|| store.request_acknowledgements());
         let is_reached = match self {
             Goal::Left => return store.departure(),
             Goal::Saved => return store.save_result(*ticket.get_or_init(|| store.request_save())),
             Goal::Announced => {
                 store.is_announced(*ticket.get_or_init(|| store.request_announcement()))
             }
-            Goal::Sent(0) => store.messages.buffer.is_flushed(*ticket.get_or_init(|| {
-                let ticket = store.messages.buffer.request_flush();
-                store.wake_engine();
-                ticket
-            })),
-            Goal::Sent(bytes) => store.messages.buffer.is_within(bytes),
+            Goal::Sent(0) => store.is_sent(messages()),
+            Goal::Sent(bytes) => {
+                store.messages.buffer.is_within(bytes)
+                    || store.members.has_any_in_grace() && store.is_sent(messages())
+            }
+            Goal::Delivered => store.is_delivered(messages()),
             Goal::SendRoom(bytes) => {
-                store.is_synced() && store.messages.buffer.has_room(bytes, store.members.present())
+                let has_room = store.is_synced()
+                    && store.messages.buffer.has_room(bytes, store.members.present());
+                // A kept lane has no timer that would wake the engine to drop it.
+                if !has_room && ticket.set(0).is_ok() {
+                    store.wake_engine();
+                }
+                has_room
             }
             Goal::Listening => {
                 store.is_listening(*ticket.get_or_init(|| store.request_listening()))

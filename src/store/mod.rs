@@ -132,6 +132,9 @@ impl Store {
         contacts: Arc<contacts::Contacts>,
     ) -> Store {
         let members = Arc::new(members::Members::default());
+        if !settings.message_grace.is_zero() && !settings.observer {
+            members.enable_grace();
+        }
         let hub = hub::Hub::new(node, life.id.as_str(), members.clone());
         hub.set_log_level(settings.log_level);
         let engine = waker.clone();

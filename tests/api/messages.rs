@@ -42,6 +42,21 @@ fn next(listener: &mut Changes) -> Message {
 }
 
 #[test]
+fn delivered_message_precedes_a_later_message_of_another_member() {
+    let (a, b) = pair();
+    let mut listener = a.listen("t", ListenOptions::new()).unwrap();
+    await_listeners(&b, "t", 1);
+    for _ in 0..50 {
+        b.send(To::All, "t", "result").unwrap();
+        b.wait_delivered(Some(LONG)).unwrap();
+        a.send(To::All, "t", "done").unwrap();
+        for expected in ["result", "done"] {
+            assert_eq!(next(&mut listener).value(), Some(expected.into()));
+        }
+    }
+}
+
+#[test]
 fn values_keep_their_type_and_reach_the_chosen_listeners() {
     let (a, b) = pair();
     let [mut at_a, mut at_b] = [&a, &b].map(|node| node.listen("t", ListenOptions::new()).unwrap());

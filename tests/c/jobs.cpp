@@ -404,6 +404,7 @@ TEST(messages_and_requests_reach_the_selected_listeners) {
     CHECK_SOON(*a.try_listeners("t") == std::vector<std::string>({"a", "b"}));
     CHECK_EQ(*a.try_send(to::all(), "t", "all"), 2);
     CHECK_EQ(*a.try_send(to::all().no_self(), "t", cg::json{"[1]"}), 1);
+    CHECK(*a.try_wait_delivered(patience) && a.try_listeners_with_grace("t")->size() == 2);
     CHECK(*a.try_wait_sent(patience) && next().text() == "all" && next().json() == "[1]");
     CHECK(a.try_request(to::member("a"), "t", "ping", patience)->text() == "ping");
     CHECK_SOON(*a.try_send(to::key("k").no_self(), "t", "keyed") == 1);

@@ -1250,6 +1250,17 @@ gossip_listeners(gossip_node node, std::optional<std::string_view> topic) {
     return owned<gossip_table>(c_out);
 }
 
+/// Like gossip_listeners for one topic, but includes the dead members for which messages are still
+/// queued (the setting message_grace).
+inline result<owned<gossip_table>>
+gossip_listeners_with_grace(gossip_node node, std::string_view topic) {
+    gossip_table *c_out{};
+    const auto status = CLUSTER_GOSSIP_C(gossip_listeners_with_grace)(node, data(topic),
+        length(topic), &c_out, nullptr, 0);
+    if (status != GOSSIP_OK) return last_error(status);
+    return owned<gossip_table>(c_out);
+}
+
 /// Sends a request to listeners with GOSSIP_SUB_REPLIES, and watches for their replies.
 inline result<gossip_watch>
 gossip_watch_request(gossip_node node, const c_string &member, std::string_view topic,

@@ -197,6 +197,7 @@
     X(gossip_send) \
     X(gossip_send_by_key) \
     X(gossip_listeners) \
+    X(gossip_listeners_with_grace) \
     X(gossip_watch_request) \
     X(gossip_watch_request_by_key) \
     X(gossip_watch_replies) \

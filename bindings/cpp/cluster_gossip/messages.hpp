@@ -97,12 +97,11 @@ public:
     }
     /// Returns the IDs of the members that listen to a topic.
     result<std::vector<std::string>> try_listeners(std::string_view topic) const {
-        return detail::then(detail::c::gossip_listeners(self(), topic), [](const auto &table) {
-            std::vector<std::string> ids(gossip_table_len(table.get()));
-            for (std::size_t row = 0; row < ids.size(); ++row)
-                ids[row] = detail::text(gossip_table_text, table.get(), row, 1U);
-            return ids;
-        });
+        return listener_ids(detail::c::gossip_listeners(self(), topic));
+    }
+    /// Like try_listeners, but includes dead members within their message_grace.
+    result<std::vector<std::string>> try_listeners_with_grace(std::string_view topic) const {
+        return listener_ids(detail::c::gossip_listeners_with_grace(self(), topic));
     }
     /// Sends a message, and returns the number of receivers. Never waits: after GOSSIP_ERR_LIMIT,
     /// call wait_send_room() and send again.
@@ -162,6 +161,14 @@ public:
 #include "cluster_gossip/throwing.hpp"
 
 private:
+    template <class Table> static result<std::vector<std::string>> listener_ids(Table found) {
+        return detail::then(std::move(found), [](const auto &table) {
+            std::vector<std::string> ids(gossip_table_len(table.get()));
+            for (std::size_t row = 0; row < ids.size(); ++row)
+                ids[row] = detail::text(gossip_table_text, table.get(), row, 1U);
+            return ids;
+        });
+    }
     template <class T>
     result<T> ask(send_to to, std::string_view topic, const value_view &content, milliseconds limit,
                   result<T> (*read)(gossip_watch)) {

@@ -145,6 +145,10 @@ public:
     result<bool> try_wait_sent(milliseconds timeout) const {
         return wait_until(GOSSIP_WAIT_SENT, 0, timeout);
     }
+    /// Waits until responsive receivers have queued all messages sent so far.
+    result<bool> try_wait_delivered(milliseconds timeout) const {
+        return wait_until(GOSSIP_WAIT_DELIVERED, 0, timeout);
+    }
     /// Waits until the node is synced and `size` bytes fit into the send buffer.
     result<bool> try_wait_send_room(std::size_t size, milliseconds timeout) const {
         return wait_until(GOSSIP_WAIT_SEND_ROOM, size, timeout);

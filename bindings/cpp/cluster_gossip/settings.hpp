@@ -332,6 +332,11 @@ public:
     result<void> try_registry_ttl(std::chrono::milliseconds value) {
         return put("registry_ttl", setting_text(value));
     }
+    /// How long messages are still queued for a listener that was declared dead without evidence
+    /// that its process has exited. Default: 0ms. Allowed: 0ms..24h.
+    result<void> try_message_grace(std::chrono::milliseconds value) {
+        return put("message_grace", setting_text(value));
+    }
 
 #if CLUSTER_GOSSIP_EXCEPTIONS
     // Throwing forms of the functions above, which can be chained.
@@ -445,6 +450,7 @@ public:
     C &backplane(bool value) { return checked(try_backplane(value)); }
     C &registry(std::string_view value) { return checked(try_registry(value)); }
     C &registry_ttl(std::chrono::milliseconds value) { return checked(try_registry_ttl(value)); }
+    C &message_grace(std::chrono::milliseconds value) { return checked(try_message_grace(value)); }
 #endif
 
 private:

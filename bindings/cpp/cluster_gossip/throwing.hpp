@@ -206,6 +206,9 @@
     std::vector<std::string> listeners(std::string_view topic) const {
         return try_listeners(std::move(topic)).value();
     }
+    std::vector<std::string> listeners_with_grace(std::string_view topic) const {
+        return try_listeners_with_grace(std::move(topic)).value();
+    }
     template <class V>
     std::size_t send(send_to to, std::string_view topic, const V &content) {
         return try_send(std::move(to), std::move(topic), content).value();
@@ -293,6 +296,9 @@
     }
     bool wait_sent(milliseconds timeout) const {
         return try_wait_sent(std::move(timeout)).value();
+    }
+    bool wait_delivered(milliseconds timeout) const {
+        return try_wait_delivered(std::move(timeout)).value();
     }
     bool wait_send_room(std::size_t size, milliseconds timeout) const {
         return try_wait_send_room(std::move(size), std::move(timeout)).value();

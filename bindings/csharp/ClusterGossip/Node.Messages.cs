@@ -48,6 +48,10 @@ namespace ClusterGossip
             Calls.gossip_listeners(this, topic ?? throw new ArgumentNullException(nameof(topic)))
                 .ConvertAll(row => row.Second);
 
+        /// <summary>Like <see cref="Listeners"/>, plus dead members within their grace.</summary>
+        public IReadOnlyList<string> ListenersWithGrace(string topic) =>
+            Calls.gossip_listeners_with_grace(this, topic).ConvertAll(row => row.Second);
+
         /// <summary>
         /// Sends to all listeners, to any one, or to a member, and returns the number of receivers.
         /// Never waits. If the buffer is full, call <see cref="WaitSendRoom"/> and send again.
@@ -118,6 +122,16 @@ namespace ClusterGossip
         public Task WaitSentAsync(TimeSpan? timeout = null,
             CancellationToken cancellationToken = default) =>
             WaitAsync(Constants.WaitSent, 0, timeout, cancellationToken);
+
+        /// <summary>Waits until responsive receivers have queued all messages so far.</summary>
+        public void WaitDelivered(TimeSpan? timeout = null,
+            CancellationToken cancellationToken = default) =>
+            Wait(Constants.WaitDelivered, 0, timeout, cancellationToken);
+
+        /// <inheritdoc cref="WaitDelivered"/>
+        public Task WaitDeliveredAsync(TimeSpan? timeout = null,
+            CancellationToken cancellationToken = default) =>
+            WaitAsync(Constants.WaitDelivered, 0, timeout, cancellationToken);
 
         /// <summary>Waits until this node is synced and can buffer this many bytes.</summary>
         public void WaitSendRoom(int size, TimeSpan? timeout = null,

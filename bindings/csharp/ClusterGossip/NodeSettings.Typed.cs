@@ -721,5 +721,15 @@ namespace ClusterGossip
             get => Typed<TimeSpan?>("registry_ttl");
             set => this["registry_ttl"] = value;
         }
+
+        /// <summary>
+        /// How long messages are still queued for a listener that was declared dead without
+        /// evidence that its process has exited. Default: 0ms. Allowed: 0ms..24h.
+        /// </summary>
+        public TimeSpan? MessageGrace
+        {
+            get => Typed<TimeSpan?>("message_grace");
+            set => this["message_grace"] = value;
+        }
     }
 }

@@ -68,6 +68,8 @@ namespace ClusterGossip.Tests
             {
                 a.Send("t", new byte[1 << 20]);
             }
+            a.WaitDelivered(Patience);
+            Check.Equal(b.Id, string.Join(",", a.ListenersWithGrace("t")));
             a.WaitSent(Patience);
             Check.Equal(true, messages.Next().Gap);
         }

@@ -36,6 +36,8 @@ export declare class Messaging extends State {
     onRequest(topic: string, handler: RequestHandler, options?: Abortable): Changes;
     /** Returns the IDs of the members that listen to a topic. */
     listeners(topic: string): string[];
+    /** Like `listeners`, but includes dead members within their `messageGrace`. */
+    listenersWithGrace(topic: string): string[];
     /**
      * Sends to all listeners, to any one, or to a member, and returns the number of receivers.
      * Never waits. If it throws `LIMIT`, await `waitSendRoom` and send again.

@@ -89,6 +89,11 @@ class Messaging extends state_1.State {
         const rows = c.gossip_listeners(this.handle, (0, convert_1.utf8)(topic, "the topic"));
         return rows.map(([, , member = ""]) => member);
     }
+    /** Like `listeners`, but includes dead members within their `messageGrace`. */
+    listenersWithGrace(topic) {
+        const rows = c.gossip_listeners_with_grace(this.handle, (0, convert_1.utf8)(topic, "the topic"));
+        return rows.map(([, , member = ""]) => member);
+    }
     /**
      * Sends to all listeners, to any one, or to a member, and returns the number of receivers.
      * Never waits. If it throws `LIMIT`, await `waitSendRoom` and send again.

@@ -67,6 +67,12 @@ export class Messaging extends State {
     return rows.map(([, , member = ""]) => member);
   }
 
+  /** Like `listeners`, but includes dead members within their `messageGrace`. */
+  listenersWithGrace(topic: string): string[] {
+    const rows = c.gossip_listeners_with_grace(this.handle, utf8(topic, "the topic"));
+    return rows.map(([, , member = ""]) => member);
+  }
+
   /**
    * Sends to all listeners, to any one, or to a member, and returns the number of receivers.
    * Never waits. If it throws `LIMIT`, await `waitSendRoom` and send again.

@@ -32,6 +32,17 @@ test("messages reach the selected listeners in order", async (t) => {
   await assert.rejects(a.request("t", 1, { timeout: null }), /the timeout must be a number/);
 });
 
+test("a delivered message precedes a later one", async (t) => {
+  const [a, b] = (await start(t, 2)).nodes;
+  const messages = b.listen("t");
+  await announce(a, b);
+  assert.deepEqual(a.listenersWithGrace("t"), [b.id]);
+  a.send("t", "result");
+  await a.waitDelivered();
+  b.send("t", "done");
+  assert.equal((await next(messages)).value, "result");
+});
+
 test("a slow listener gets a gap", async (t) => {
   const [a, b] = (await start(t, 2)).nodes;
   b.reconfigure({ maxMessageBuffer: "8MiB" });

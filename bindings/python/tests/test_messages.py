@@ -35,6 +35,24 @@ def test_values_arrive_in_order_with_their_types(pair: list[Node]) -> None:
     until("the listener is gone", lambda: a.send("t", 1) == 0)
 
 
+def test_listener_within_its_grace_gets_the_messages_of_an_outage(open_node: Open) -> None:
+    a = open_node(profile="local", message_grace="10m")
+    b = open_node(a, profile="local", message_grace="10m")
+    with b.listen("t") as messages:
+        announce(a, b)
+        a.reconfigure(test_cut=b.address)
+        b.reconfigure(test_cut=a.address)
+        until("the listener is dead", lambda: not a.listeners("t"))
+        assert a.listeners_with_grace("t") == [b.id]
+        assert a.send("t", "kept", to=b.id) == 0
+        a.wait_delivered(PATIENCE)
+        asyncio.run(a.wait_delivered_async(PATIENCE))
+        for node in (a, b):
+            node.reconfigure(test_cut="")
+        until("the message has arrived", lambda: b.metrics()["direct_messages_received"])
+        assert next(message.value for message in messages if not message.gap) == "kept"
+
+
 def test_options_select_the_receivers(pair: list[Node]) -> None:
     a, b = pair
     at_b: queue.Queue[Change] = queue.Queue()

@@ -84,5 +84,6 @@ fn end_messages(cx: &Context, messaging: &Messaging) {
     if let Some(reason) = &failure {
         cx.warn_now("stalled_receiver", Status::Timeout, format!("this node stops, and {reason}"));
     }
+    messaging.warn_of_kept_messages(cx);
     cx.store.end_message_flush(failure);
 }

@@ -17,6 +17,9 @@ pub(super) fn add(cx: &mut Context, claim: Claim, former: Option<LifeId>, return
     if returned.is_some() {
         cx.effects.push(Effect::Returned);
     }
+    let was_dead =
+        returned.is_some() || cx.membership.earlier_deaths.iter().any(|dead| dead.nonce == life);
+    cx.effects.push(Effect::Added { life, was_dead });
     let was_present =
         former.and_then(|former| cx.members.get(former)).is_some_and(|m| m.is_present());
     cx.log(Level::Info, || format!("member {} joined at {address}", claim.label()));

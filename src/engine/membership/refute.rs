@@ -28,6 +28,10 @@ pub(crate) fn refute(cx: &mut Context, incarnation: u64, status: MemberStatus) {
     let local = &cx.members.local().claim;
     let is_wrong = status != local.status || incarnation > local.incarnation;
     let is_never_had = incarnation > local.incarnation;
+    // Also for an outdated claim: a paused node refutes the suspicion before it reads of its death.
+    if status == MemberStatus::Dead && local.status.is_present() {
+        cx.effects.push(Effect::DeclaredDead(incarnation.min(local.incarnation)));
+    }
     if is_wrong
         && incarnation >= local.incarnation
         && !is_beyond_refuting(cx, incarnation)

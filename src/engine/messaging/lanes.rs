@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::engine::context::Context;
+use crate::engine::messaging::eviction;
 use crate::engine::messaging::receiver::{Memory, Receiver};
 use crate::engine::messaging::sender::{LATE, STALLED, Sender};
 use crate::error::Status;
@@ -35,6 +36,13 @@ pub(super) fn is_reachable(cx: &Context, life: LifeId) -> bool {
     cx.members.get(life).is_some_and(|member| member.is_present() && !is_banned(cx, &member.claim))
 }
 
+/// The claim of a sender whose messages are accepted. A member that has left may be flushing.
+fn heard_claim(cx: &Context, life: LifeId) -> Option<&Claim> {
+    cx.members.claim(life).filter(|claim| {
+        (claim.status.is_present() || claim.status == MemberStatus::Left) && !is_banned(cx, claim)
+    })
+}
+
 /// Tells all local listeners that messages of a member may be missing.
 pub(super) fn report_gap(cx: &Context, life: LifeId) {
     if let Some(claim) = cx.members.claim(life) {
@@ -52,6 +60,8 @@ struct Lane {
     due: Time,
     /// What the send buffer was last told about this receiver.
     is_slow: bool,
+    /// The receiver is absent, so nothing is sent to it, and nobody waits for it.
+    is_suspended: bool,
 }
 
 #[derive(Debug, Default)]
@@ -71,7 +81,13 @@ impl Lanes {
         self.touched.push(life);
         let lane = self.lanes.entry(life).or_insert_with(|| {
             let (sender, receiver) = (Sender::starting_at(self.first_offset), Receiver::default());
-            Box::new(Lane { sender, receiver, due: Time::NEVER, is_slow: false })
+            Box::new(Lane {
+                sender,
+                receiver,
+                due: Time::NEVER,
+                is_slow: false,
+                is_suspended: false,
+            })
         });
         (lane, &mut self.memory)
     }
@@ -84,10 +100,17 @@ impl Lanes {
         self.agenda.first().map_or(Time::NEVER, |(due, _)| *due)
     }
 
-    /// The lanes with unacknowledged messages, as of the last [`Lanes::transmit`].
+    /// The open lanes with unacknowledged messages, as of the last [`Lanes::transmit`].
     pub(super) fn unacknowledged(&self) -> impl Iterator<Item = (LifeId, &Sender)> {
-        let busy = self.agenda.iter().map(|(_, life)| (*life, &self.lanes[life].sender));
+        let open = self.agenda.iter().filter(|(_, life)| !self.lanes[life].is_suspended);
+        let busy = open.map(|(_, life)| (*life, &self.lanes[life].sender));
         busy.filter(|(_, sender)| sender.oldest().is_some())
+    }
+
+    /// The members within their grace for which messages are queued.
+    pub(super) fn kept_receivers(&self) -> impl Iterator<Item = LifeId> {
+        let suspended = self.lanes.iter().filter(|(_, lane)| lane.is_suspended);
+        suspended.filter(|(_, lane)| lane.sender.oldest().is_some()).map(|(life, _)| *life)
     }
 
     /// The receivers that lack messages or a gap marker, each with the end of its lane.
@@ -132,35 +155,57 @@ impl Lanes {
         }
     }
 
-    /// Restarts the lane to a member that has returned. Returns whether it holds a gap marker.
-    pub(super) fn resume(&mut self, now: Time, life: LifeId) -> bool {
-        let has_gap = self.lanes.get(&life).is_some_and(|lane| lane.sender.backlog() > 0);
-        if has_gap {
-            self.touch(life).0.sender.resume(now);
-        }
-        has_gap
+    /// Stops sending to a member that has died, but keeps its backlog.
+    pub(super) fn suspend(&mut self, life: LifeId) {
+        self.touched.push(life);
     }
 
-    /// Handles `MESSAGES`. A member that has left is still heard, because it may be flushing.
+    /// Restarts the lane to a member that has returned. Returns whether it has a backlog.
+    pub(super) fn resume(&mut self, now: Time, life: LifeId) -> bool {
+        let has_backlog = self.lanes.get(&life).is_some_and(|lane| lane.sender.backlog() > 0);
+        if has_backlog {
+            self.touch(life).0.sender.resume(now);
+        }
+        has_backlog
+    }
+
+    /// Handles `MESSAGES`.
     pub(super) fn on_messages(&mut self, cx: &mut Context, life: LifeId, frame: &Messages<'_>) {
-        let is_heard = |claim: &&Claim| {
-            (claim.status.is_present() || claim.status == MemberStatus::Left)
-                && !is_banned(cx, claim)
-        };
-        let Some(claim) = cx.members.claim(life).filter(is_heard) else { return };
+        let Some(claim) = heard_claim(cx, life) else { return };
+        let to = claim.target();
         let (lane, memory) = self.touch(life);
         memory.limit = cx.settings.max_message_buffer / INCOMPLETE_PARTS;
         let mut delivery = Delivery::new(&cx.store, cx.now, &claim.life);
         let result = lane.receiver.on_frame(cx.now, frame, memory, &mut delivery);
+        if lane.receiver.is_waiting() {
+            memory.enqueue(life);
+        }
         cx.store.messages.reception.set_incomplete(memory.used());
         delivery.finish();
         cx.counters.dropped_malformed += u64::from(result.is_err());
         // Only a member's address is validated, so others get no more bytes than they sent.
-        let to = claim.target();
         if !cx.members.contains(life)
-            && let Some(ack) = lane.receiver.take_ack(memory)
+            && let Some(ack) = lane.receiver.take_ack()
         {
             cx.answer(to, &Frame::MessagesAck(ack));
+        }
+        self.serve_waiting(cx);
+    }
+
+    /// Passes free reassembly memory to the senders that wait for it, one message each.
+    fn serve_waiting(&mut self, cx: &mut Context) {
+        for _ in 0..self.memory.waiting() {
+            let Some(life) = self.memory.next_turn() else { return };
+            let Some(claim) = heard_claim(cx, life) else { continue };
+            let (lane, memory) = self.touch(life);
+            let mut delivery = Delivery::new(&cx.store, cx.now, &claim.life);
+            let result = lane.receiver.take_turn(cx.now, memory, &mut delivery);
+            if lane.receiver.is_waiting() {
+                memory.enqueue(life);
+            }
+            cx.store.messages.reception.set_incomplete(memory.used());
+            delivery.finish();
+            cx.counters.dropped_malformed += u64::from(result.is_err());
         }
     }
 
@@ -175,25 +220,30 @@ impl Lanes {
         self.touched.extend(due.map(|(_, life)| *life));
     }
 
-    /// Drops the backlogs of stalled or lagging receivers, largest first, until `wanted` bytes fit.
+    /// Drops the backlogs of absent, stalled or lagging receivers until `wanted` bytes fit.
     pub(super) fn make_room(&mut self, cx: &mut Context, wanted: usize) {
-        let stalled = self
-            .unacknowledged()
-            .filter(|(life, lane)| lane.is_stuck(cx, *life, STALLED) || lane.is_lagging(cx));
-        let mut stalled: Vec<_> = stalled.map(|(life, lane)| (lane.backlog(), life)).collect();
-        stalled.sort_unstable();
-        while !cx.store.messages.buffer.fits(wanted)
-            && let Some((bytes, life)) = stalled.pop()
-        {
-            self.reset(cx, life);
-            let name = cx.members.claim(life).map(|claim| claim.label()).unwrap_or_default();
-            cx.warn("stalled_receiver", Status::Limit, || {
-                format!(
-                    "member {name} does not keep up with messages and max_message_buffer is \
-                     full, so {bytes} bytes for it were dropped; its listeners will see a gap"
-                )
-            });
+        while !cx.store.messages.buffer.fits(wanted) {
+            let all: Vec<_> = self.lanes.iter().map(|(life, lane)| (*life, &lane.sender)).collect();
+            let chosen = eviction::choose(cx, &all);
+            if chosen.is_empty() {
+                return;
+            }
+            for life in chosen {
+                self.evict(cx, life);
+            }
         }
+    }
+
+    fn evict(&mut self, cx: &mut Context, life: LifeId) {
+        let bytes = self.lanes[&life].sender.backlog();
+        self.reset(cx, life);
+        let name = cx.members.claim(life).map(|claim| claim.label()).unwrap_or_default();
+        cx.warn("stalled_receiver", Status::Limit, || {
+            format!(
+                "member {name} does not keep up with messages and max_message_buffer is full, so \
+                 {bytes} bytes for it were dropped; its listeners will see a gap"
+            )
+        });
     }
 
     /// Sends the frames of all touched lanes. With `is_urgent`, neither side delays an
@@ -208,9 +258,10 @@ impl Lanes {
             let Some(lane) = self.lanes.get_mut(&life) else { continue };
             let to = cx.members.target(life).filter(|_| cx.is_active());
             let open = to.filter(|_| is_reachable(cx, life));
+            lane.is_suspended = open.is_none();
             let has_sent = open.is_some_and(|to| lane.sender.transmit(cx, to, is_urgent));
             if (has_sent || is_urgent || lane.receiver.due() <= cx.now)
-                && let Some((ack, to)) = lane.receiver.take_ack(&self.memory).zip(to)
+                && let Some((ack, to)) = lane.receiver.take_ack().zip(to)
             {
                 cx.send(to, &Frame::MessagesAck(ack));
             }
@@ -236,7 +287,10 @@ impl Lanes {
         self.lanes.retain(|life, lane| {
             lane.sender.shrink();
             let silence = cx.now.since(lane.receiver.heard.max(cx.pace.health.woke()));
-            let is_over = silence >= STALLED && !is_reachable(cx, *life);
+            let blocks_others = lane.receiver.has_reservation() && self.memory.waiting() > 0;
+            let is_over = silence >= STALLED
+                && !is_reachable(cx, *life)
+                && (blocks_others || !cx.store.members.is_in_grace(*life));
             if is_over && lane.receiver.give_up(&mut self.memory) {
                 report_gap(cx, *life);
             }

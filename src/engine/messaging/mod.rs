@@ -5,6 +5,8 @@
 //!
 //! Frames: `MESSAGES`, `MESSAGES_ACK`. Timer: `Messages`.
 
+mod congestion;
+mod eviction;
 mod lanes;
 mod listening;
 mod receiver;
@@ -76,6 +78,14 @@ impl Messaging {
         self.listening.on_unanswered(cx, life, since);
     }
 
+    pub(crate) fn on_added(&mut self, cx: &Context, life: LifeId, was_dead: bool) {
+        self.reunions.on_added(cx.now, life, was_dead);
+    }
+
+    pub(crate) fn on_own_death(&mut self, cx: &Context, incarnation: u64) {
+        self.reunions.on_own_death(cx, incarnation);
+    }
+
     pub(crate) fn on_member_changed(&mut self, cx: &Context, life: LifeId) {
         if life == cx.me() {
             return;
@@ -83,15 +93,15 @@ impl Messaging {
         if is_reachable(cx, life) {
             return self.reunions.on_present(cx, &mut self.lanes, life);
         }
-        self.lanes.reset(cx, life);
         self.listening.on_absent(life);
-        self.reunions.on_absent(cx, life);
+        self.reunions.on_absent(cx, &mut self.lanes, life);
         cx.store.abandon_requests_to(life);
         self.on_departure(cx, life);
     }
 
     /// Notes where the lane of a member that has left ends, if this node may lack a part of it.
     pub(crate) fn on_departure(&mut self, cx: &Context, life: LifeId) {
+        self.reunions.note_exit(cx, life);
         if let Some(claim) = cx.members.claim(life).filter(|it| it.status == MemberStatus::Left)
             && let Some(end) = undelivered::end_for(&claim.tags, cx.me())
         {
@@ -128,6 +138,7 @@ impl Messaging {
 
     /// Does the periodic work. Call it about once a second.
     pub(crate) fn keep_house(&mut self, cx: &mut Context) {
+        self.reunions.review_graces(cx, &mut self.lanes);
         self.lanes.prune(cx);
         self.reunions.prune(cx);
         if cx.is_staying() {
@@ -141,19 +152,24 @@ impl Messaging {
     pub(crate) fn advance(&mut self, cx: &mut Context, sending: Sending) {
         cx.store.settle_listeners(cx.now);
         self.reunions.mark_restored_topics(cx, &mut self.lanes);
+        let taken_before = self.taken;
         if cx.store.messages.buffer.is_due() || self.linger_until.is_some_and(|at| at <= cx.now) {
             self.take_messages(cx, sending);
         }
         if let Some(wanted) = cx.store.messages.buffer.take_wanted() {
             self.lanes.make_room(cx, wanted);
         }
+        // An application that has waited for its last message will probably wait for this one too.
+        // Asking for the acknowledgement now saves a poll.
+        let expects_flush =
+            self.taken > taken_before && taken_before > 0 && self.flush_ticket == taken_before;
         let flush = cx.store.messages.buffer.open_flush();
         let is_new_flush = flush.is_some_and(|ticket| ticket > self.flush_ticket);
         if is_new_flush {
             self.flush_ticket = flush.unwrap_or_default().min(self.taken);
             self.lanes.touch_busy();
         }
-        let is_urgent = is_new_flush || sending != Sending::Normal;
+        let is_urgent = is_new_flush || expects_flush || sending != Sending::Normal;
         if self.lanes.transmit(cx, is_urgent) || is_new_flush {
             self.wake_waiters(cx);
         }
@@ -183,6 +199,12 @@ impl Messaging {
             for life in receivers {
                 if sending != Sending::Ended && is_reachable(cx, life) {
                     self.lanes.push(cx.now, life, chunk.clone());
+                } else if sending != Sending::Ended && cx.store.members.is_in_grace(life) {
+                    self.lanes.push(cx.now, life, chunk.clone());
+                    // A request may have been addressed just before the death.
+                    if chunk.has_request {
+                        cx.store.abandon_requests_to(life);
+                    }
                 } else {
                     cx.store.messages.counters.direct_messages_dropped.add(chunk.count);
                     cx.store.abandon_requests_to(life);
@@ -199,8 +221,16 @@ impl Messaging {
     fn wake_waiters(&self, cx: &Context) {
         let buffer = &cx.store.messages.buffer;
         let has_flushed = buffer.open_flush().is_some() && {
-            let oldest = self.lanes.unacknowledged().filter_map(|(_, lane)| lane.oldest());
-            buffer.confirm_flush(oldest.map(|chunk| chunk.preceding).min().unwrap_or(self.taken))
+            let mut flushed = self.taken;
+            let mut delivered = self.taken;
+            for (life, lane) in self.lanes.unacknowledged() {
+                let acknowledged = lane.oldest().map_or(self.taken, |chunk| chunk.preceding);
+                flushed = flushed.min(acknowledged);
+                if lane.is_responsive(cx, life) {
+                    delivered = delivered.min(acknowledged);
+                }
+            }
+            buffer.confirm_flush(flushed, delivered)
         };
         if buffer.take_watched() || has_flushed {
             cx.store.check_goals();

@@ -1,9 +1,10 @@
 //! The receiving half of a lane: orders the bytes, splits them into envelopes, and acknowledges.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 use std::ops::Range;
 use std::time::Duration;
 
+use crate::model::LifeId;
 use crate::store::messages::receiving::Delivery;
 use crate::time::Time;
 use crate::wire::codec::Decoded;
@@ -24,6 +25,9 @@ const EARLY_OVERHEAD: usize = 64;
 /// covers a whole window on the path with the smallest datagrams.
 const EARLY_FRAMES_MAX: usize = 4096;
 
+/// A message is small if this many of its size fit into the limit: 64 KiB by default.
+const SMALL_PARTS: usize = 256;
+
 /// The memory in bytes that all lanes hold for incomplete messages.
 #[derive(Debug, Default)]
 pub(super) struct Memory {
@@ -32,6 +36,8 @@ pub(super) struct Memory {
     pub limit: usize,
     early: usize,
     partial: usize,
+    /// The senders whose next message waits for memory, in the order of their turns.
+    waiting: VecDeque<LifeId>,
 }
 
 impl Memory {
@@ -41,7 +47,23 @@ impl Memory {
 
     /// Whether a lane may start to collect a message. Small messages never wait for large ones.
     fn admits(&self, size: usize) -> bool {
-        size <= ACK_BYTES || self.partial < self.limit
+        size <= ACK_BYTES.max(self.limit / SMALL_PARTS)
+            || self.partial < self.limit && self.waiting.is_empty()
+    }
+
+    pub(super) fn waiting(&self) -> usize {
+        self.waiting.len()
+    }
+
+    pub(super) fn enqueue(&mut self, sender: LifeId) {
+        if !self.waiting.contains(&sender) {
+            self.waiting.push_back(sender);
+        }
+    }
+
+    /// The sender that has waited longest, if there is memory for it.
+    pub(super) fn next_turn(&mut self) -> Option<LifeId> {
+        if self.partial < self.limit { self.waiting.pop_front() } else { None }
     }
 }
 
@@ -105,6 +127,33 @@ impl Receiver {
         })
     }
 
+    /// Whether the next message waits for memory.
+    pub(super) fn is_waiting(&self) -> bool {
+        self.refused > 0
+    }
+
+    /// Whether the lane holds memory that other senders may wait for.
+    pub(super) fn has_reservation(&self) -> bool {
+        self.reserved > 0
+    }
+
+    /// Gives the waiting message its memory, and continues with the frames that have arrived.
+    pub(super) fn take_turn(
+        &mut self,
+        now: Time,
+        memory: &mut Memory,
+        delivery: &mut Delivery<'_>,
+    ) -> Decoded<()> {
+        if !self.is_waiting() || !self.allocate(self.refused, memory) {
+            return Ok(());
+        }
+        self.ack_at = Some(now);
+        self.consume_early(memory, delivery).inspect_err(|_| {
+            delivery.gap("");
+            self.abandon(memory);
+        })
+    }
+
     fn keep_early(&mut self, frame: &Messages<'_>, memory: &mut Memory) {
         let size = frame.bytes.len();
         if frame.offset + size as u64 <= self.next + Messages::WINDOW
@@ -125,11 +174,16 @@ impl Receiver {
         memory: &mut Memory,
         delivery: &mut Delivery<'_>,
     ) -> Decoded<()> {
-        if frame.offset > self.next {
-            self.keep_early(frame, memory);
-        } else {
+        if frame.offset <= self.next {
             self.consume((frame.offset, frame.bytes), memory, delivery)?;
         }
+        if frame.offset + frame.bytes.len() as u64 > self.next {
+            self.keep_early(frame, memory);
+        }
+        self.consume_early(memory, delivery)
+    }
+
+    fn consume_early(&mut self, memory: &mut Memory, delivery: &mut Delivery<'_>) -> Decoded<()> {
         while let Some(first) = self.early.first_entry().filter(|first| *first.key() <= self.next) {
             let (offset, bytes) = first.remove_entry();
             memory.early -= bytes.len() + EARLY_OVERHEAD;
@@ -158,6 +212,8 @@ impl Receiver {
             let missing = size.map_or(1, |size| size - self.partial.len());
             let (piece, after) = rest.split_at(missing.min(rest.len()));
             if size == Some(piece.len()) {
+                // A message that has waited for its turn may be retransmitted in one piece.
+                self.take_partial(memory);
                 Envelope::decode(piece)?.into_iter().for_each(|envelope| delivery.push(envelope));
             } else if size.is_none_or(|size| self.reserve(size, memory)) {
                 self.partial.extend_from_slice(piece);
@@ -175,14 +231,21 @@ impl Receiver {
 
     /// Reserves the memory for a whole envelope, so that every started envelope can complete.
     fn reserve(&mut self, size: usize, memory: &mut Memory) -> bool {
-        if self.reserved == 0 {
-            if !memory.admits(size) || self.partial.try_reserve_exact(size).is_err() {
-                self.refused = size;
-                return false;
-            }
-            self.reserved = size;
-            memory.partial += size;
+        if self.reserved == size {
+            return true;
         }
+        memory.partial -= std::mem::take(&mut self.reserved);
+        self.refused = size;
+        memory.admits(size) && self.allocate(size, memory)
+    }
+
+    fn allocate(&mut self, size: usize, memory: &mut Memory) -> bool {
+        if self.partial.try_reserve_exact(size).is_err() {
+            return false;
+        }
+        self.reserved = size;
+        self.refused = 0;
+        memory.partial += size;
         true
     }
 
@@ -228,7 +291,7 @@ impl Receiver {
     }
 
     /// The acknowledgement, if one is owed.
-    pub(super) fn take_ack(&mut self, memory: &Memory) -> Option<MessagesAck> {
+    pub(super) fn take_ack(&mut self) -> Option<MessagesAck> {
         self.ack_at.take()?;
         (self.unacked_bytes, self.unacked_frames) = (0, 0);
         let mut ranges: Vec<Range<u64>> = Vec::new();
@@ -241,7 +304,7 @@ impl Receiver {
                 None => ranges.push(span),
             }
         }
-        let is_full = !memory.admits(self.refused);
+        let is_full = self.is_waiting();
         Some(MessagesAck { is_full, serial: self.serial, next: self.next, ranges })
     }
 }

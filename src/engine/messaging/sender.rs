@@ -13,15 +13,13 @@ use crate::engine::Path;
 use crate::engine::context::Context;
 use crate::engine::effects::Effect;
 use crate::engine::link::outbox::Target;
+use crate::engine::messaging::congestion::{Congestion, DATAGRAM_WINDOW};
 use crate::engine::messaging::receiver::ACK_DELAY;
 use crate::engine::pace::timeouts::Wait;
 use crate::model::LifeId;
 use crate::store::messages::buffer::Chunk;
 use crate::time::Time;
-use crate::wire::frame::{FRAGMENTED_MAX, Frame, Messages, MessagesAck, kind};
-
-/// Maximum bytes in flight as datagrams. Larger backlogs use TCP, which has congestion control.
-const DATAGRAM_WINDOW: u64 = FRAGMENTED_MAX as u64;
+use crate::wire::frame::{Frame, Messages, MessagesAck, kind};
 
 /// Initial window in bytes on TCP. It doubles with each round trip, up to [`Messages::WINDOW`].
 const STREAM_WINDOW_MIN: u64 = 128 << 10;
@@ -38,8 +36,12 @@ const REORDER_RTTS: u32 = 3;
 /// Time without progress, besides round trips, after which a peer or its TCP connection is late.
 pub(super) const LATE: Duration = Duration::from_millis(250);
 
-/// Time without progress after which a full send buffer drops the lane's backlog.
+/// Time without an acknowledgement after which a full send buffer drops the lane's backlog.
 pub(super) const STALLED: Duration = Duration::from_secs(2);
+
+/// The same for a receiver that answers polls, but gets no data. Unlike silence, that can be due to
+/// a congested link, or to other senders whose turn comes first.
+const BLOCKED: Duration = Duration::from_secs(30);
 
 /// Number of polls within [`STALLED`], at least. Packet loss alone must not stall a lane.
 const POLLS_MIN: u32 = 16;
@@ -95,6 +97,9 @@ pub(super) struct Sender {
     /// Number of polls since the last acknowledgement.
     polls: u32,
     poll_at: Option<Time>,
+    /// When the last acknowledgement arrived.
+    answered: Time,
+    congestion: Congestion,
     stream: Stream,
 }
 
@@ -113,14 +118,36 @@ impl Sender {
     }
 
     /// The oldest unacknowledged chunk that the application has sent.
-    pub(super) fn oldest(&self) -> Option<&Chunk> {
-        self.chunks.iter().map(|(_, chunk)| &**chunk).find(|chunk| chunk.count > 0)
+    pub(super) fn oldest(&self) -> Option<&Arc<Chunk>> {
+        self.chunks.iter().map(|(_, chunk)| chunk).find(|chunk| chunk.count > 0)
     }
 
     /// Whether the backlog has not moved for `time`. A pause of this process does not count.
     pub(super) fn is_stuck(&self, cx: &Context, peer: LifeId, time: Duration) -> bool {
         let waited = cx.now.since(self.progress.max(cx.pace.health.woke()));
         self.backlog() > 0 && waited >= time && waited >= time + cx.timeout(peer, Wait::Path)
+    }
+
+    /// Whether the receiver has not even answered a poll for `time`.
+    fn is_silent(&self, cx: &Context, peer: LifeId, time: Duration) -> bool {
+        cx.now.since(self.answered) >= time + self.congestion.rtt() && self.is_stuck(cx, peer, time)
+    }
+
+    /// Whether an ordered send waits for this receiver.
+    pub(super) fn is_responsive(&self, cx: &Context, peer: LifeId) -> bool {
+        !self.is_silent(cx, peer, LATE) && !self.is_stuck(cx, peer, STALLED)
+    }
+
+    /// Whether a full send buffer stops waiting for this receiver.
+    pub(super) fn is_stalled(&self, cx: &Context, peer: LifeId) -> bool {
+        self.is_silent(cx, peer, STALLED) || self.is_stuck(cx, peer, BLOCKED)
+    }
+
+    /// Whether the lane is behind, or has recently waited in a queue of the network.
+    pub(super) fn has_slow_path(&self, cx: &Context) -> bool {
+        self.backlog() > cx.store.messages.buffer.backlog_max()
+            || self.is_lagging(cx)
+            || self.congestion.has_queue() && cx.now.since(self.answered) < STALLED
     }
 
     /// Whether this receiver holds up faster ones: it is [`STALLED`] behind another receiver, which
@@ -151,9 +178,9 @@ impl Sender {
     pub(super) fn reset(&mut self, cx: &Context) {
         let dropped = self.chunks.iter().map(|(_, chunk)| chunk.count).sum();
         cx.store.messages.counters.direct_messages_dropped.add(dropped);
-        let Sender { serial, progress, polls, poll_at, .. } = *self;
+        let Sender { serial, progress, polls, poll_at, congestion, .. } = *self;
         let empty = Sender::starting_at(self.end + 1);
-        *self = Sender { serial, serial_acked: serial, polls, poll_at, ..empty };
+        *self = Sender { serial, serial_acked: serial, polls, poll_at, congestion, ..empty };
         self.push(progress, Arc::new(Chunk::gap("")));
     }
 
@@ -175,6 +202,8 @@ impl Sender {
         }
         let overtaken_below = self.serial_acked;
         (self.serial_acked, self.polls, self.poll_at) = (ack.serial, 0, None);
+        self.answered = cx.now;
+        self.congestion.on_ack(cx.now, ack.serial, ack.next - self.acked, cx.members.rtt(peer));
         if ack.next > self.acked {
             (self.acked, self.progress, self.losses) = (ack.next, cx.now, 0);
             let is_done =
@@ -227,6 +256,7 @@ impl Sender {
             let has_worked = stream.delivered >= Messages::WINDOW;
             let pause = STREAM_RETRY.after(if has_worked { Duration::ZERO } else { stream.pause });
             *stream = Stream { retry_at: now + pause, pause, ..Stream::default() };
+            self.congestion.on_stream_late();
         }
         let rtt = cx.members.rtt(peer).unwrap_or_default();
         let is_lost = |flight: &mut Flight| match flight.path {
@@ -241,6 +271,7 @@ impl Sender {
         };
         for flight in self.flights.extract_if(.., is_lost) {
             self.losses += u32::from(flight.span.start <= self.acked);
+            self.congestion.on_loss(flight.serial, self.serial);
             self.lost.push_back(flight.span);
         }
         self.lost.make_contiguous().sort_unstable_by_key(|span| span.start);
@@ -258,7 +289,7 @@ impl Sender {
             return false;
         }
         let before = self.serial;
-        let is_silent = self.polls > 0 && self.is_stuck(cx, to.nonce, STALLED);
+        let is_silent = self.polls > 0 && self.is_silent(cx, to.nonce, STALLED);
         if !is_silent {
             self.send_data(cx, to, is_urgent);
         }
@@ -276,7 +307,9 @@ impl Sender {
         }
         if self.poll_at.is_none() {
             let delay = if self.was_urgent { Duration::ZERO } else { ACK_DELAY };
-            let first = cx.timeout(to.nonce, Wait::Hop) + delay;
+            // Polls that are sent faster than a queue returns them would fill a slow link.
+            let queued = (self.congestion.rtt() * 2).min(LATE);
+            let first = cx.timeout(to.nonce, Wait::Hop).max(queued) + delay;
             let max = if is_silent { STALLED / 4 } else { STALLED / POLLS_MIN };
             self.poll_at = Some(cx.now + Backoff::new(first).up_to(max.max(first)).nth(self.polls));
         }
@@ -292,9 +325,11 @@ impl Sender {
         let room = (cx.outbox.room().min(cx.outbox.room_to(to.nonce)) - Messages::HEAD_MAX) as u64;
         let datagrams = self.flights.iter().filter(|flight| flight.path == Path::Datagram);
         let mut in_flight: u64 = datagrams.map(|flight| flight.span.end - flight.span.start).sum();
+        let datagram_window = self.congestion.window(room);
         // The oldest bytes ignore the window, because everything in flight may depend on them.
         while let Some(span) = self.lost.front_mut()
-            && (in_flight < DATAGRAM_WINDOW || span.start <= self.acked)
+            && (in_flight + room.min(span.end - span.start) <= datagram_window
+                || span.start <= self.acked)
         {
             let start = span.start.max(self.acked);
             let end = span.end.min(start + room);
@@ -312,12 +347,13 @@ impl Sender {
         // A receiver that does not know this node yet would discard large packets.
         let has_stream = self.serial_acked > 0
             && self.stream.retry_at <= cx.now
+            && self.lost.is_empty()
             && !cx.outbox.paths.lacks_streams(to.nonce);
         let (path, step, limit) = if needs_stream && has_stream {
             let window = STREAM_WINDOW_MIN + self.stream.delivered;
             (Path::Stream, Messages::BYTES_MAX as u64, self.acked + window)
         } else {
-            (Path::Datagram, room, self.sent + DATAGRAM_WINDOW.saturating_sub(in_flight))
+            (Path::Datagram, room, self.sent + datagram_window.saturating_sub(in_flight))
         };
         let limit = limit.min(self.acked + Messages::WINDOW);
         while self.sent < self.end && self.flights.len() < FLIGHTS_MAX {
@@ -356,6 +392,9 @@ impl Sender {
                 cx.send_uncompressed(to, kind::MESSAGES, &body)
             }
             Path::Stream => cx.send_message(to, &[(kind::MESSAGES, body)]),
+        }
+        if is_urgent && path == Path::Datagram {
+            self.congestion.on_urgent_datagram(cx.now, serial);
         }
         if !span.is_empty() {
             self.flights.push(Flight { span, serial, sent: cx.now, path });

@@ -5,10 +5,12 @@ use std::time::Duration;
 use crate::engine::context::Context;
 use crate::engine::coordination::confirmation::names;
 use crate::engine::messaging::lanes::is_reachable;
+use crate::engine::messaging::reunions::has_exited;
 use crate::engine::messaging::sender::LATE;
 use crate::engine::messaging::{Messaging, Sending, undelivered};
 use crate::engine::pace::timeouts::Wait;
 use crate::engine::timers::Timer;
+use crate::error::Status;
 use crate::model::{LifeId, Tags};
 
 impl Messaging {
@@ -70,6 +72,18 @@ impl Messaging {
         }
     }
 
+    /// Warns if this node stops with messages for members that are within their grace.
+    pub(crate) fn warn_of_kept_messages(&self, cx: &Context) {
+        let names = names(cx, self.lanes.kept_receivers());
+        if !names.is_empty() {
+            let text = format!(
+                "this node stops while it cannot reach {names}, so the messages that it has kept \
+                 during message_grace are dropped"
+            );
+            cx.warn_now("stalled_receiver", Status::Timeout, text);
+        }
+    }
+
     /// Tells the receivers that lack messages of this node's departure, over TCP.
     pub(crate) fn notify_receivers(&mut self, cx: &mut Context) {
         self.lanes.send_ends(cx);
@@ -78,11 +92,11 @@ impl Messaging {
     /// The tags with which this node departs: those of its settings, and one more if receivers lack
     /// messages.
     pub(crate) fn tags_of_departure(&self, cx: &Context) -> Tags {
-        let may_run = |life: LifeId| {
-            cx.members.claim(life).is_some_and(|it| it.status.is_present() || it.is_cut_off())
-        };
+        let may_run = |life: LifeId| cx.members.claim(life).is_some_and(|it| !has_exited(it));
+        let mut skipped = self.reunions.skipped(cx);
+        skipped.retain(|life| may_run(*life));
         let ends = self.lanes.unacknowledged_ends().filter(|(life, _)| may_run(*life));
         let tags = cx.settings.published_tags();
-        undelivered::add_tag(&tags, ends).unwrap_or(tags)
+        undelivered::add_tag(&tags, ends, &skipped).unwrap_or(tags)
     }
 }

@@ -19,13 +19,27 @@ fn prefix(receiver: LifeId) -> String {
     format!("{:x}:", receiver.0 as u32)
 }
 
-/// Adds the tag for these lanes. `None` if there are none, or if the tags have no room at all.
-pub(super) fn add_tag(tags: &Tags, ends: impl Iterator<Item = (LifeId, u64)>) -> Option<Tags> {
-    let lanes: Vec<String> = ends.map(|(life, end)| format!("{}{end:x}", prefix(life))).collect();
-    if lanes.is_empty() {
-        return None;
+/// Adds the tag for these lanes, and for the members that messages have `skipped`. `None` if there
+/// are none, or if the tags have no room at all.
+///
+/// The skipped members are left out if they do not fit. Most of them are lost hosts, which must not
+/// cause a gap at every listener, and the others get a gap when they return.
+pub(super) fn add_tag(
+    tags: &Tags,
+    ends: impl Iterator<Item = (LifeId, u64)>,
+    skipped: &[LifeId],
+) -> Option<Tags> {
+    let all = skipped.iter().map(|life| (*life, u64::MAX)).chain(ends);
+    let all: Vec<String> = all.map(|(life, end)| format!("{}{end:x}", prefix(life))).collect();
+    for list in [&all[..], &all[skipped.len()..]] {
+        if list.is_empty() {
+            return None;
+        }
+        if let Some(tags) = with_tag(tags, TAG, &list.join(" ")) {
+            return Some(tags);
+        }
     }
-    with_tag(tags, TAG, &lanes.join(" ")).or_else(|| with_tag(tags, TAG, EVERYONE))
+    with_tag(tags, TAG, EVERYONE)
 }
 
 /// The offset that `receiver` must reach to have all messages of a member with these tags.
@@ -46,15 +60,24 @@ mod tests {
     #[test]
     fn tag_gives_each_listed_receiver_its_end() {
         let ends = [(LifeId(0xab), 4096), (LifeId(0x7_0000_0b0b), 17)];
-        let tags = add_tag(&Tags::new(), ends.into_iter()).unwrap();
+        let tags = add_tag(&Tags::new(), ends.into_iter(), &[]).unwrap();
         assert_eq!(tags[TAG], "ab:1000 b0b:11");
         assert_eq!(ends.map(|(life, _)| end_for(&tags, life)), [Some(4096), Some(17)]);
         assert_eq!(end_for(&tags, LifeId(0xb)), None);
     }
 
     #[test]
+    fn skipped_members_are_listed_only_if_they_fit() {
+        for (count, expected) in [(2, Some(u64::MAX)), (500, None)] {
+            let skipped: Vec<LifeId> = (1..count).map(LifeId).collect();
+            let tags = add_tag(&Tags::new(), [(LifeId(777), 9)].into_iter(), &skipped).unwrap();
+            assert_eq!([1, 777].map(|life| end_for(&tags, LifeId(life))), [expected, Some(9)]);
+        }
+    }
+
+    #[test]
     fn list_that_does_not_fit_names_everyone() {
-        let tags = add_tag(&Tags::new(), (1..500).map(|life| (LifeId(life), 9))).unwrap();
+        let tags = add_tag(&Tags::new(), (1..500).map(|life| (LifeId(life), 9)), &[]).unwrap();
         assert_eq!(end_for(&tags, LifeId(777)), Some(u64::MAX));
     }
 }

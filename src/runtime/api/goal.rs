@@ -40,7 +40,7 @@ pub(super) fn missing(shared: &Shared, goal: Goal, waited: Option<Duration>) -> 
         Goal::Listening | Goal::SendRoom(_) if !shared.store.is_synced() => {
             not_synced(shared, &after)?
         }
-        Goal::Sent(_) | Goal::SendRoom(_) => {
+        Goal::Sent(_) | Goal::Delivered | Goal::SendRoom(_) => {
             let members = shared.with_engine(|engine, _| engine.message_progress())?;
             let bytes = shared.store.messages.buffer.used();
             format!("{bytes} bytes of messages are not acknowledged by {members}{after}")

@@ -5,6 +5,7 @@
 //! share.
 
 pub mod contacts;
+pub(crate) mod grace;
 pub mod orphans;
 pub mod owners;
 mod rankings;
@@ -71,6 +72,7 @@ struct Table {
     /// Measured round-trip times in µs. In a large cluster most members have none.
     rtts_us: HashMap<LifeId, u32>,
     banned: HashSet<LifeId>,
+    grace: grace::Grace,
     /// Number of present members.
     present: usize,
     /// Other present members that have just arrived and are not synced yet, and whether a call of
@@ -120,6 +122,7 @@ impl Table {
         let replaced = self.rows.insert(row.clone());
         self.note_move([replaced.as_ref(), Some(&row)], moved);
         let was_present = replaced.as_ref().is_some_and(|row| row.status.is_present());
+        self.grace.on_change(&row, was_present, view.banned);
         self.present = self.present + usize::from(is_present) - usize::from(was_present);
         self.version += u64::from(is_present != was_present);
         if !is_present || view.is_self || row.stage == JoinStage::Synced {
@@ -140,6 +143,7 @@ impl Table {
         let view = self.view(&row);
         self.rtts_us.remove(&nonce);
         self.banned.remove(&nonce);
+        self.grace.end(nonce);
         self.arriving.remove(&nonce);
         self.present -= usize::from(row.status.is_present());
         self.version += u64::from(row.status.is_present());

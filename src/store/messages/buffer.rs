@@ -31,6 +31,9 @@ pub(crate) struct Chunk {
     /// Number of the application's envelopes in this chunk, and in all earlier chunks.
     pub count: usize,
     pub preceding: u64,
+    /// Number of members that it is addressed to.
+    pub receivers: usize,
+    pub has_request: bool,
     /// When its fastest receiver acknowledged it.
     pub first_ack: OnceLock<Time>,
     cost: usize,
@@ -81,6 +84,8 @@ pub(crate) struct SendBuffer {
     /// Number of envelopes whose acknowledgement a caller awaits, and of those that are settled.
     flush_requested: AtomicU64,
     flushed: AtomicU64,
+    /// Number of envelopes that all responsive receivers have acknowledged.
+    delivered: AtomicU64,
 }
 
 impl SendBuffer {
@@ -124,12 +129,22 @@ impl SendBuffer {
         if !is_appended {
             let (bytes, used) = (Vec::with_capacity(size), Some(self.used.clone()));
             let (preceding, first_ack) = (queued.total, OnceLock::new());
-            let chunk = Chunk { bytes, count: 0, preceding, first_ack, cost: 0, used };
+            let chunk = Chunk {
+                bytes,
+                count: 0,
+                preceding,
+                receivers: receivers.len(),
+                has_request: false,
+                first_ack,
+                cost: 0,
+                used,
+            };
             queued.chunks.push((receivers.to_vec(), chunk));
         }
         let (_, chunk) = queued.chunks.last_mut().expect("a chunk exists or was just added");
         envelope.put(&mut chunk.bytes);
         chunk.count += 1;
+        chunk.has_request |= matches!(envelope.kind, Kind::Request(..));
         chunk.cost += cost;
         self.used.fetch_add(cost, SeqCst);
         queued.cost += cost;
@@ -234,13 +249,19 @@ impl SendBuffer {
         self.flushed.load(SeqCst) >= ticket || self.used() == 0
     }
 
+    pub(super) fn is_delivered(&self, ticket: u64) -> bool {
+        self.delivered.load(SeqCst) >= ticket || self.is_flushed(ticket)
+    }
+
     /// The highest ticket that is not confirmed yet.
     pub(crate) fn open_flush(&self) -> Option<u64> {
         Some(self.flush_requested.load(SeqCst)).filter(|ticket| *ticket > self.flushed.load(SeqCst))
     }
 
-    /// Confirms the tickets up to `count`. Returns whether that is progress.
-    pub(crate) fn confirm_flush(&self, count: u64) -> bool {
-        self.flushed.fetch_max(count, SeqCst) < count
+    /// Confirms the tickets up to `flushed` for all present receivers, and up to `delivered` for
+    /// the responsive ones. Returns whether that is progress.
+    pub(crate) fn confirm_flush(&self, flushed: u64, delivered: u64) -> bool {
+        let has_delivered = self.delivered.fetch_max(delivered, SeqCst) < delivered;
+        self.flushed.fetch_max(flushed, SeqCst) < flushed || has_delivered
     }
 }

@@ -5,6 +5,7 @@
 //! | `interest` | publishes this node's topics, and lists those of all members |
 //! | `sending` | validates a message, chooses its receivers and queues it |
 //! | `buffer` | holds outgoing messages for the engine, and bounds their memory |
+//! | `confirmation` | tells which messages have arrived, and who can still get them |
 //! | `receiving` | passes incoming envelopes to listeners and requests |
 //! | `requests` | tracks open requests in both directions |
 //! | `retry` | passes a refused keyed request on to the next owner |
@@ -16,6 +17,7 @@
 //! buffer.
 
 pub(crate) mod buffer;
+mod confirmation;
 mod counters;
 mod drain;
 mod interest;

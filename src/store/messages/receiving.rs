@@ -137,7 +137,9 @@ impl<'a> Delivery<'a> {
     }
 
     fn audience(&self, is_request: bool) -> Audience {
-        Audience { is_local: self.sender.nonce == self.store.own, is_request }
+        // A gap on all topics in this node's own name stands for any sender.
+        let is_local = self.sender.nonce == self.store.own && !self.has_reported_all_topics;
+        Audience { is_local, is_request }
     }
 
     fn offer_to_all(&self, messages: &[Unread]) -> bool {

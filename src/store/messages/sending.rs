@@ -12,6 +12,7 @@ use crate::store::Store;
 use crate::store::entries::entry::Entry;
 use crate::store::entries::writer::{SetRequest, check_request};
 use crate::store::events::listeners::Audience;
+use crate::store::members::grace::Reach;
 use crate::store::messages::interest::replies;
 use crate::store::messages::requests::{Request, TIMEOUT_MAX};
 use crate::time::Time;
@@ -67,6 +68,8 @@ impl<'a> Outgoing<'a> {
 pub(super) struct Routing {
     key: String,
     receivers: Vec<LifeId>,
+    /// Number of those receivers that are within their grace.
+    kept: usize,
     /// The member that was chosen last, by topic.
     turns: HashMap<Box<str>, LifeId>,
 }
@@ -217,6 +220,7 @@ impl Store {
         let mut routing = self.messages.routing.lock();
         self.find_receivers(&mut routing, &message, is_request, &[]);
         let count = routing.receivers.len();
+        let present = count - routing.kept;
         if count == 0 && (is_request || matches!(message.to, To::Member(_))) {
             return Err(message.no_listener(is_request));
         }
@@ -232,7 +236,7 @@ impl Store {
         if remote < count {
             self.deliver_locally(now, envelope);
         }
-        Ok(count)
+        Ok(present)
     }
 
     /// The receiver of a keyed request that the members in `refused` have turned down.
@@ -249,7 +253,7 @@ impl Store {
         is_request: bool,
         refused: &[LifeId],
     ) {
-        let Routing { key, receivers, .. } = routing;
+        let Routing { key, receivers, kept, .. } = routing;
         key.clear();
         key.extend([TOPIC_PREFIX, message.topic]);
         receivers.clear();
@@ -269,8 +273,16 @@ impl Store {
                 && self.hub.has_listener(message.topic, Audience { is_local: true, is_request })
         };
         receivers.retain(|life| *life != self.own || includes_self());
-        self.members.with_status(|status| {
-            receivers.retain(|life| status(*life).is_some_and(MemberStatus::is_present));
+        let can_wait = !is_request && !message.is_for_one();
+        *kept = 0;
+        self.members.with_reach(|reach| {
+            receivers.retain(|life| match reach(*life) {
+                Reach::InGrace if can_wait => {
+                    *kept += 1;
+                    true
+                }
+                reach => reach == Reach::Present,
+            });
         });
         if let Some(routing_key) = message.to.routing_key() {
             receivers.retain(|life| !refused.contains(life));

@@ -69,6 +69,7 @@ const WAITS: &[(&str, &str, &str, &str)] = &[
     ("waitAnnounced", "ANNOUNCED", "", "all members have this node's weight and tags"),
     ("waitListening", "LISTENING", "", "the node is synced and its peers know its listeners"),
     ("waitSent", "SENT", "", "all messages sent so far are acknowledged or dropped"),
+    ("waitDelivered", "DELIVERED", "", "responsive receivers have queued all messages sent so far"),
     (
         "waitSendRoom",
         "SEND_ROOM",

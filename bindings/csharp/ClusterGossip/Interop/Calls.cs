@@ -1085,6 +1085,17 @@ namespace ClusterGossip.Interop
         }
 
         /// <summary>
+        /// Like gossip_listeners for one topic, but includes the dead members for which messages
+        /// are still queued (the setting message_grace).
+        /// </summary>
+        internal static List<Row> gossip_listeners_with_grace(Node node, string topic)
+        {
+            int status = TryCalls.gossip_listeners_with_grace(node, topic, out List<Row> result);
+            Errors.Check(status);
+            return result;
+        }
+
+        /// <summary>
         /// Sends a request to listeners with GOSSIP_SUB_REPLIES, and watches for their replies.
         /// </summary>
         internal static WatchHandle gossip_watch_request(Node node, string? member, string topic,
@@ -2822,6 +2833,25 @@ namespace ClusterGossip.Interop
             fixed (byte* topicAt = topicUtf8)
             {
                 status = Native.gossip_listeners(node.NativeId, topicAt,
+                    (UIntPtr)(uint)topicUtf8.Length, &resultRaw, null, UIntPtr.Zero);
+            }
+            GC.KeepAlive(node);
+            result = status == 0 ? Row.Read(resultRaw) : null!;
+            return status;
+        }
+
+        [MethodImpl(MethodImplOptions.NoInlining)]
+        internal static int gossip_listeners_with_grace(Node node, string topic,
+            out List<Row> result)
+        {
+            Scratch scratch = Scratch.Current;
+            Arguments.RefuseNull(topic == null, nameof(topic));
+            Bytes topicUtf8 = scratch.Encode(0, topic, "the topic");
+            IntPtr resultRaw = default;
+            int status;
+            fixed (byte* topicAt = topicUtf8)
+            {
+                status = Native.gossip_listeners_with_grace(node.NativeId, topicAt,
                     (UIntPtr)(uint)topicUtf8.Length, &resultRaw, null, UIntPtr.Zero);
             }
             GC.KeepAlive(node);

@@ -102,6 +102,13 @@ namespace ClusterGossip.Interop
         internal const int WaitSendRoom = 11;
 
         /// <summary>
+        /// Value of `wait`: the responsive receivers have queued every message sent before the
+        /// watch began, so it precedes later messages of any member. A receiver that is silent for
+        /// 250 ms is skipped.
+        /// </summary>
+        internal const int WaitDelivered = 12;
+
+        /// <summary>
         /// Flag of gossip_get and gossip_members_get: include dead, departed and banned members,
         /// whose state is kept for departed_grace.
         /// </summary>
@@ -1396,6 +1403,15 @@ namespace ClusterGossip.Interop
         /// </summary>
         [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
         internal static extern int gossip_listeners(
+            ulong node, byte* topic, UIntPtr topicLen, IntPtr* @out, byte* errbuf, UIntPtr
+            errbufLen);
+
+        /// <summary>
+        /// Like gossip_listeners for one topic, but includes the dead members for which messages
+        /// are still queued (the setting message_grace).
+        /// </summary>
+        [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
+        internal static extern int gossip_listeners_with_grace(
             ulong node, byte* topic, UIntPtr topicLen, IntPtr* @out, byte* errbuf, UIntPtr
             errbufLen);
 

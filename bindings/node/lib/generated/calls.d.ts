@@ -190,6 +190,7 @@ export declare function gossip_listen_queue(node: number, topic: string, flags: 
 export declare function gossip_send(node: number, member: string | undefined, topic: string, valueKind: number | bigint, typeUrl: string | undefined, value: string | Uint8Array, flags: number | bigint): number;
 export declare function gossip_send_by_key(node: number, key: string | Uint8Array, topic: string, valueKind: number | bigint, typeUrl: string | undefined, value: string | Uint8Array, flags: number | bigint): number;
 export declare function gossip_listeners(node: number, topic: string | undefined): Row[];
+export declare function gossip_listeners_with_grace(node: number, topic: string): Row[];
 export declare function gossip_watch_request(node: number, member: string | undefined, topic: string, valueKind: number | bigint, typeUrl: string | undefined, value: string | Uint8Array, flags: number | bigint, deadlineMs: number): number;
 export declare function gossip_watch_request_by_key(node: number, key: string | Uint8Array, topic: string, valueKind: number | bigint, typeUrl: string | undefined, value: string | Uint8Array, flags: number | bigint, deadlineMs: number): number;
 export declare function gossip_watch_replies(watch: number): records.Change[];

@@ -154,6 +154,7 @@ exports.gossip_listen_queue = gossip_listen_queue;
 exports.gossip_send = gossip_send;
 exports.gossip_send_by_key = gossip_send_by_key;
 exports.gossip_listeners = gossip_listeners;
+exports.gossip_listeners_with_grace = gossip_listeners_with_grace;
 exports.gossip_watch_request = gossip_watch_request;
 exports.gossip_watch_request_by_key = gossip_watch_request_by_key;
 exports.gossip_watch_replies = gossip_watch_replies;
@@ -400,6 +401,8 @@ const send_by_key_ = declare("gossip_send_by_key", "int32", ["uint64", "void *",
     "size_t", "int32", "str", "void *", "size_t", "uint32", "void *", "void *", "size_t"]);
 const listeners_ = declare("gossip_listeners", "int32", ["uint64", "str", "size_t", "void *",
     "void *", "size_t"]);
+const listeners_with_grace_ = declare("gossip_listeners_with_grace", "int32", ["uint64", "str",
+    "size_t", "void *", "void *", "size_t"]);
 const watch_request_ = declare("gossip_watch_request", "int32", ["uint64", "str", "str",
     "size_t", "int32", "str", "void *", "size_t", "uint32", "int32", "void *", "void *", "size_t"]);
 const watch_request_by_key_ = declare("gossip_watch_request_by_key", "int32", ["uint64",
@@ -1510,6 +1513,13 @@ function gossip_listeners(node, topic) {
     if (topic !== undefined)
         topic = (0, convert_1.utf8)(topic, "the topic");
     const status = listeners_(node, topic, Buffer.byteLength(topic ?? ""), out0, null, 0);
+    if (status !== 0)
+        throw failure(status, (0, exports.gossip_last_error)(status));
+    return takeTable(out0[0]);
+}
+function gossip_listeners_with_grace(node, topic) {
+    topic = (0, convert_1.utf8)(topic, "the topic");
+    const status = listeners_with_grace_(node, topic, Buffer.byteLength(topic), out0, null, 0);
     if (status !== 0)
         throw failure(status, (0, exports.gossip_last_error)(status));
     return takeTable(out0[0]);

@@ -18,6 +18,7 @@ export declare const WAIT_ANNOUNCED = 10;
 export declare const WAIT_SENT = 7;
 export declare const WAIT_LISTENING = 9;
 export declare const WAIT_SEND_ROOM = 11;
+export declare const WAIT_DELIVERED = 12;
 export declare const GET_DEPARTED = 1;
 export declare const GET_PREFIX = 2;
 export declare const GET_SHARED = 4;

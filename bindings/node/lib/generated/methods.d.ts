@@ -55,6 +55,8 @@ export declare class Methods {
     waitListening(options?: WaitOptions): Promise<void>;
     /** Waits until all messages sent so far are acknowledged or dropped. */
     waitSent(options?: WaitOptions): Promise<void>;
+    /** Waits until responsive receivers have queued all messages sent so far. */
+    waitDelivered(options?: WaitOptions): Promise<void>;
     /** Waits until the node is synced and can buffer `size` bytes. */
     waitSendRoom(size: number, options?: WaitOptions): Promise<void>;
     /** Waits until the current shared values are saved in `sharedFile`. */

@@ -150,6 +150,10 @@ class Methods {
     waitSent(options) {
         return (0, wait_1.waitFor)(this.handle, k.WAIT_SENT, 0, options);
     }
+    /** Waits until responsive receivers have queued all messages sent so far. */
+    waitDelivered(options) {
+        return (0, wait_1.waitFor)(this.handle, k.WAIT_DELIVERED, 0, options);
+    }
     /** Waits until the node is synced and can buffer `size` bytes. */
     waitSendRoom(size, options) {
         return (0, wait_1.waitFor)(this.handle, k.WAIT_SEND_ROOM, size, options);

@@ -244,6 +244,8 @@ const send_by_key_ = declare("gossip_send_by_key", "int32", ["uint64", "void *",
   "size_t", "int32", "str", "void *", "size_t", "uint32", "void *", "void *", "size_t"]);
 const listeners_ = declare("gossip_listeners", "int32", ["uint64", "str", "size_t", "void *",
   "void *", "size_t"]);
+const listeners_with_grace_ = declare("gossip_listeners_with_grace", "int32", ["uint64", "str",
+  "size_t", "void *", "void *", "size_t"]);
 const watch_request_ = declare("gossip_watch_request", "int32", ["uint64", "str", "str",
   "size_t", "int32", "str", "void *", "size_t", "uint32", "int32", "void *", "void *", "size_t"]);
 const watch_request_by_key_ = declare("gossip_watch_request_by_key", "int32", ["uint64",
@@ -1430,6 +1432,14 @@ export function gossip_send_by_key(node: number, key: string | Uint8Array,
 export function gossip_listeners(node: number, topic: string | undefined): Row[] {
   if (topic !== undefined) topic = utf8(topic, "the topic");
   const status: number = listeners_(node, topic, Buffer.byteLength(topic ?? ""), out0, null, 0);
+  if (status !== 0) throw failure(status, gossip_last_error(status));
+  return takeTable(out0[0]!);
+}
+
+export function gossip_listeners_with_grace(node: number, topic: string): Row[] {
+  topic = utf8(topic, "the topic");
+  const status: number = listeners_with_grace_(node, topic, Buffer.byteLength(topic), out0,
+    null, 0);
   if (status !== 0) throw failure(status, gossip_last_error(status));
   return takeTable(out0[0]!);
 }

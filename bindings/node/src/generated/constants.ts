@@ -20,6 +20,7 @@ export const WAIT_ANNOUNCED = 10;
 export const WAIT_SENT = 7;
 export const WAIT_LISTENING = 9;
 export const WAIT_SEND_ROOM = 11;
+export const WAIT_DELIVERED = 12;
 export const GET_DEPARTED = 0x1;
 export const GET_PREFIX = 0x2;
 export const GET_SHARED = 0x4;

@@ -142,6 +142,11 @@ export class Methods {
     return waitFor(this.handle, k.WAIT_SENT, 0, options);
   }
 
+  /** Waits until responsive receivers have queued all messages sent so far. */
+  waitDelivered(options?: WaitOptions) {
+    return waitFor(this.handle, k.WAIT_DELIVERED, 0, options);
+  }
+
   /** Waits until the node is synced and can buffer `size` bytes. */
   waitSendRoom(size: number, options?: WaitOptions) {
     return waitFor(this.handle, k.WAIT_SEND_ROOM, size, options);

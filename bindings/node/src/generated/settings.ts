@@ -311,6 +311,11 @@ export interface Settings extends LiveSettings {
    * file.
    */
   registry?: string | undefined;
+  /**
+   * How long messages are still queued for a listener that was declared dead without evidence that
+   * its process has exited. Default: 0ms. Allowed: 0ms..24h.
+   */
+  messageGrace?: number | string | undefined;
 }
 
 /** Describes all settings of the loaded library. */

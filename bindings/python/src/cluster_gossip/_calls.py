@@ -2006,6 +2006,25 @@ def gossip_listeners(node: Id, topic: str | bytes | None) -> list[Row]:
     return data
 
 
+# Like gossip_listeners for one topic, but includes the dead members for which messages are still
+# queued (the setting message_grace).
+def gossip_listeners_with_grace(node: Id, topic: str | bytes) -> list[Row]:
+    library = load()
+    if type(topic) is str:
+        topic = topic.encode()
+    elif type(topic) is not bytes:
+        topic = _marshal.c_bytes("the topic", topic)
+    out = ctypes.c_void_p()
+    try:
+        status = library.gossip_listeners_with_grace(node, topic, len(topic), out, None, 0)
+        if status:
+            raise _marshal.error(status)
+        data = _marshal.copy_rows(library, out)
+    finally:
+        library.gossip_table_free(out)
+    return data
+
+
 # Sends a request to listeners with GOSSIP_SUB_REPLIES, and watches for their replies.
 def gossip_watch_request(
     node: Id,

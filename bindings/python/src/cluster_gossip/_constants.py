@@ -115,6 +115,9 @@ WAIT_SENT = 7
 WAIT_LISTENING = 9
 #: Value of `wait`: the node is synced, and the send buffer has room for a value of `number` bytes.
 WAIT_SEND_ROOM = 11
+#: Value of `wait`: the responsive receivers have queued every message sent before the watch began,
+#: so it precedes later messages of any member. A receiver that is silent for 250 ms is skipped.
+WAIT_DELIVERED = 12
 #: Flag of gossip_get and gossip_members_get: include dead, departed and banned members, whose state
 #: is kept for departed_grace.
 GET_DEPARTED = 0x1

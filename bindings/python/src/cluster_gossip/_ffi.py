@@ -748,6 +748,12 @@ FUNCTIONS: Dict[str, Tuple[Any, Tuple[Any, ...]]] = {
         c_int32,
         (c_uint64, c_char_p, c_size_t, POINTER(c_void_p), c_void_p, c_size_t),
     ),
+    # Like gossip_listeners for one topic, but includes the dead members for which messages are
+    # still queued (the setting message_grace).
+    "gossip_listeners_with_grace": (
+        c_int32,
+        (c_uint64, c_char_p, c_size_t, POINTER(c_void_p), c_void_p, c_size_t),
+    ),
     # Sends a request to listeners with GOSSIP_SUB_REPLIES, and watches for their replies.
     "gossip_watch_request": (
         c_int32,

@@ -118,6 +118,11 @@ class Messaging(OpenNode):
         rows = _calls.gossip_listeners(self._id, c_bytes("the topic", topic))
         return [texts[1] for texts, _ in rows]
 
+    def listeners_with_grace(self, topic: str) -> list[str]:
+        """Like :meth:`listeners`, but includes dead members within their ``message_grace``."""
+        rows = _calls.gossip_listeners_with_grace(self._id, c_bytes("the topic", topic))
+        return [texts[1] for texts, _ in rows]
+
     def send(
         self,
         topic: str,
@@ -223,6 +228,14 @@ class Messaging(OpenNode):
     async def wait_sent_async(self, timeout: Seconds | None = None) -> None:
         """Like :meth:`wait_sent`, for asyncio."""
         await goal(self, _constants.WAIT_SENT).wait_once_async(timeout)
+
+    def wait_delivered(self, timeout: Seconds | None = None) -> None:
+        """Waits until responsive receivers have queued all messages sent so far."""
+        goal(self, _constants.WAIT_DELIVERED).wait_once(timeout)
+
+    async def wait_delivered_async(self, timeout: Seconds | None = None) -> None:
+        """Like :meth:`wait_delivered`, for asyncio."""
+        await goal(self, _constants.WAIT_DELIVERED).wait_once_async(timeout)
 
     def wait_send_room(self, size: int, timeout: Seconds | None = None) -> None:
         """Waits until this node is synced and ``size`` bytes fit into the send buffer."""

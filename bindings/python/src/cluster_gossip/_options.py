@@ -210,6 +210,9 @@ class Settings(TypedDict, total=False):
     #: How long a change of the registry can take to reach every member. Default: 0ms. Allowed:
     #: 0ms..24h.
     registry_ttl: Optional[Union[timedelta, float, str]]
+    #: How long messages are still queued for a listener that was declared dead without evidence
+    #: that its process has exited. Default: 0ms. Allowed: 0ms..24h.
+    message_grace: Optional[Union[timedelta, float, str]]
 
 
 class LiveSettings(TypedDict, total=False):

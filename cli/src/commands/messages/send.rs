@@ -135,8 +135,10 @@ fn send_one(
 fn confirm(node: &Node, timeout: Duration) -> Outcome {
     let unconfirmed = |why: &str| Failure::Other(format!("delivery is not confirmed: {why}"));
     node.wait_sent(Some(timeout)).map_err(|error| unconfirmed(error.message()))?;
-    // The wait also ends when the node gives up on a receiver.
-    if node.metrics()?.get("direct_messages_dropped") > Some(0) {
+    // The wait also ends when the node gives up on a receiver, or keeps its messages for a grace.
+    let metrics = node.metrics()?;
+    let undelivered = ["direct_messages_dropped", "direct_message_send_buffer_bytes"];
+    if undelivered.iter().any(|name| metrics.get(name) > Some(0)) {
         return Err(unconfirmed("a listener departed or stalled before it had all messages"));
     }
     Ok(())

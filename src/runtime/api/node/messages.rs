@@ -100,6 +100,16 @@ impl Node {
         Ok(self.current_store(false)?.listeners(clock::now(), topic))
     }
 
+    /// Like [`Node::listeners`], but includes the dead members for which messages are still queued
+    /// (the setting `message_grace`).
+    ///
+    /// # Errors
+    /// Those of [`Node::listeners`].
+    pub fn listeners_with_grace(&self, topic: &str) -> Result<Vec<Listener>> {
+        check_topic(topic)?;
+        Ok(self.current_store(false)?.listeners_with_grace(clock::now(), topic))
+    }
+
     /// Waits until this node is synced and its peers know all of its current listeners. A peer that
     /// is 250 ms late is skipped until it catches up.
     ///
@@ -132,6 +142,24 @@ impl Node {
     /// Those of [`Node::wait_for_members`] but `Timeout`.
     pub async fn wait_sent_async(&self) -> Result<()> {
         self.wait_async(Goal::Sent(0)).await
+    }
+
+    /// Waits until the responsive receivers have queued every message sent so far. At these
+    /// receivers, the messages then precede whatever any member sends afterwards. A receiver that
+    /// has been silent for 250 ms is skipped until it answers again.
+    ///
+    /// # Errors
+    /// Those of [`Node::wait_sent`].
+    pub fn wait_delivered(&self, timeout: Option<Duration>) -> Result<()> {
+        self.wait_explained(Goal::Delivered, timeout)
+    }
+
+    /// [`Node::wait_delivered`] without blocking the thread.
+    ///
+    /// # Errors
+    /// Those of [`Node::wait_for_members`] but `Timeout`.
+    pub async fn wait_delivered_async(&self) -> Result<()> {
+        self.wait_async(Goal::Delivered).await
     }
 
     /// Waits until this node is synced and the send buffer has room for a value of `bytes`. Call it
