@@ -69,8 +69,6 @@ fn scenario_of(failure: KnownFailure) -> Scenario {
         KnownFailure::ShortJobStopsWithFirstWinner => {
             three_hosts(HostDrill { has_job: true, ..LEADER_LOST })
         }
-        KnownFailure::NoGapIfSenderLeavesWhileSeparated => leave_during_pause(30_000, 25_000),
-        KnownFailure::SlowLinkDropsMessages => uplink(20, 250_000),
         KnownFailure::WriteBacklogNeverEnds => burst_of_writes(900),
     }
 }
@@ -106,6 +104,8 @@ fn incidents_leave_the_cluster_working() {
         Scenario { workload: Workload::Requests, ..three_hosts(LEADER_LOST) },
         leave_during_pause(950, 0),
         uplink(3, 1_000_000),
+        leave_during_pause(30_000, 25_000),
+        uplink(20, 250_000),
         burst_of_writes(200),
     ];
     for seed in seeds(1) {
@@ -139,6 +139,7 @@ fn share_max(excuse: Excuse) -> f64 {
         Excuse::MostVotersVanished => 0.1,
         Excuse::VotersVanishedAndCrashed => 0.03,
         Excuse::SenderCrashed => 0.05,
+        Excuse::SenderLeftUnheard => 0.01,
         Excuse::NoSyncedContact => 0.1,
     }
 }

@@ -17,17 +17,23 @@ use gossip_sim::world::{Carries, Latency, Proxy, World};
 use crate::helpers::{deployment, noise, until_dead, until_whole};
 
 /// A cluster in which all members but the first listen.
-struct Test {
-    seed: u64,
-    world: World,
-    apps: Messengers,
+pub(super) struct Test {
+    pub seed: u64,
+    pub world: World,
+    pub apps: Messengers,
 }
 
 impl Test {
-    fn new(seed: u64, members: usize, buffer: usize) -> Test {
+    pub(super) fn new(seed: u64, members: usize, buffer: usize) -> Test {
+        let mut world = deployment(seed);
+        world.base.max_message_buffer = buffer;
+        world.base.departed_grace = 30 * SECOND;
+        Test::in_world(seed, world, members)
+    }
+
+    pub(super) fn in_world(seed: u64, mut world: World, members: usize) -> Test {
         println!("seed {seed}");
-        let (mut world, mut apps) = (deployment(seed), Messengers::default());
-        (world.base.max_message_buffer, world.base.departed_grace) = (buffer, 30 * SECOND);
+        let mut apps = Messengers::default();
         cluster(&mut world, members);
         converge(&mut world, seed, 60 * SECOND);
         world.run(5 * SECOND);
@@ -37,11 +43,17 @@ impl Test {
         Test { seed, world, apps }
     }
 
-    fn send(&mut self, to: To<'_>, size: usize) -> Result<usize, Status> {
+    pub(super) fn send(&mut self, to: To<'_>, size: usize) -> Result<usize, Status> {
         self.apps.send(&mut self.world, 0, to, size).map_err(|error| error.status())
     }
 
-    fn run(&mut self, time: Duration) {
+    pub(super) fn request_acknowledgements(&mut self) -> u64 {
+        let ticket = self.world.nodes[0].store.request_acknowledgements();
+        self.world.call(0, |engine, now| engine.handle_dirty(now));
+        ticket
+    }
+
+    pub(super) fn run(&mut self, time: Duration) {
         let end = self.world.now + time;
         while self.world.now < end {
             self.world.run(time.min(5 * MS));
@@ -50,7 +62,7 @@ impl Test {
     }
 
     /// Runs until `count` messages have arrived, and checks that none is missing.
-    fn expect(&mut self, count: usize) {
+    pub(super) fn expect(&mut self, count: usize) {
         let start = self.world.now;
         while self.apps.received < count && self.world.now < start + 120 * SECOND {
             self.run(10 * MS);
@@ -79,12 +91,12 @@ impl Test {
         Forger::member(&self.world, from).send(&mut self.world, to, &[raw(frame)]);
     }
 
-    fn gaps_and_owed(&self, node: usize) -> (usize, usize) {
+    pub(super) fn gaps_and_owed(&self, node: usize) -> (usize, usize) {
         self.apps.ledger.gaps_and_owed((0, node))
     }
 }
 
-const LARGE: usize = 64 << 20;
+pub(super) const LARGE: usize = 64 << 20;
 
 #[test]
 fn hundred_thousand_messages_arrive_once_and_in_order_at_20_percent_loss() {

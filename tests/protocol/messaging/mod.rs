@@ -1,4 +1,6 @@
 //! Messages and requests between members.
 
+mod flow;
+mod grace;
 mod messages;
 mod routing;

@@ -104,6 +104,8 @@ faults! {
         LongPause,
         /// All but one or two members crash at once.
         Outage,
+        /// All packets of each host, or of all hosts, share a slow link with a short queue.
+        SlowUplink,
     }
 
     /// Routine operations. Runs with workloads draw them too.

@@ -261,6 +261,7 @@ impl Run<'_> {
             | Fault::OneWaySplit
             | Fault::LongPause
             | Fault::StrandSeed
+            | Fault::SlowUplink
             | Fault::Outage => self.strike_workloads(fault),
             Fault::Rollout
             | Fault::Reload

@@ -34,6 +34,9 @@ const CHOICES: &[(&str, &[&str])] = &[
     ("content_interval", &["5s", "10m"]),
 ];
 
+/// Values of `message_grace` for half of the runs with workloads.
+const GRACES: &[&str] = &["90s", "90s", "5s", "0ms|5s|90s"];
+
 /// Regions of a quarter of the runs. Their round trips fit the lowest `probe_timeout`.
 const REGIONS: &[&str] = &["2", "20,35,30", "30,5,25/6,3,1"];
 
@@ -97,6 +100,10 @@ impl Adversary {
             // Members are then removed while their values and bans are still being handed off.
             if !given("departed_grace") && rng.random_bool(0.5) {
                 drawn.settings.push(("departed_grace".to_owned(), "3s".to_owned()));
+            }
+            if !given("message_grace") && rng.random_bool(0.5) {
+                let grace = *GRACES.choose(&mut rng).expect("it has values");
+                drawn.settings.push(("message_grace".to_owned(), grace.to_owned()));
             }
         }
         drawn.odd_sealed(seed)

@@ -91,8 +91,11 @@ impl History {
         let has_gap = |pair: Pair| covers(self.gaps.get(&(pair, delivery.1.is_none())));
         let is_disturbed = |node: usize| world.nodes[node].disturbed >= self.healthy_at;
         let leave_result = world.nodes[from].store.leave_result();
+        let was_cut_off = any(&|to| covers(self.separations.get(&(from, to))));
+        let is_heard = || world.members().into_iter().any(|node| ledger.has_seen_exit(node, from));
         let sender = match leave_result {
             _ if world.nodes[from].running() => Sender::Running,
+            Some(_) if was_cut_off && !is_heard() => Sender::LeftUnheard,
             Some(_) => Sender::Left,
             None => Sender::Crashed,
         };
@@ -101,7 +104,10 @@ impl History {
         } else if ledger.has_overflowed(from) {
             Some(Limit::SendBuffer)
         } else {
-            any(&|to| ledger.were_separated((from, to))).then_some(Limit::Separation)
+            // A sender that has ended could not wait for the end of a grace.
+            let is_final = |pair| sender != Sender::Running || ledger.has_given_up(pair);
+            any(&|to| ledger.were_separated((from, to)) && is_final((from, to)))
+                .then_some(Limit::Separation)
         };
         Missing {
             number,
@@ -112,7 +118,6 @@ impl History {
             has_gap: any(&|to| has_gap((from, to)) || has_gap((to, to))),
             limit,
             was_disturbed: is_disturbed(from) || any(&is_disturbed),
-            was_cut_off: any(&|to| covers(self.separations.get(&(from, to)))),
         }
     }
 

@@ -22,6 +22,10 @@ pub struct Ledger {
     streams: BTreeMap<Pair, Stream>,
     /// The first node has considered the second one dead or banned.
     separated: BTreeSet<Pair>,
+    /// It has done so outside a `message_grace`.
+    given_up: BTreeSet<Pair>,
+    /// One of the two has first listed the other after some member had considered that one dead.
+    met_late: BTreeSet<Pair>,
     /// The first node has seen the second one leave.
     left: BTreeSet<Pair>,
     /// The senders that have filled their send buffer.
@@ -44,6 +48,28 @@ impl Ledger {
 
     pub fn separate(&mut self, pair: Pair) {
         self.separated.insert(pair);
+    }
+
+    pub fn give_up(&mut self, pair: Pair) {
+        self.given_up.extend([pair, (pair.1, pair.0)]);
+    }
+
+    pub fn has_given_up(&self, pair: Pair) -> bool {
+        self.given_up.contains(&pair)
+    }
+
+    pub fn on_joined(&mut self, pair: Pair) {
+        if self.was_absent(pair.1) {
+            self.met_late.extend([pair, (pair.1, pair.0)]);
+        }
+    }
+
+    fn was_absent(&self, node: usize) -> bool {
+        self.separated.iter().any(|pair| pair.1 == node)
+    }
+
+    pub fn has_seen_exit(&self, node: usize, leaver: usize) -> bool {
+        self.left.contains(&(node, leaver))
     }
 
     pub fn on_left(&mut self, pair: Pair) {
@@ -129,7 +155,11 @@ impl Ledger {
                 })?;
             }
             let has_failed = !runs(pair.0) && !has_flushed(pair.0);
-            let has_cause = has_failed || self.were_separated(*pair) || self.has_overflowed(pair.0);
+            let has_cause = has_failed
+                || self.were_separated(*pair)
+                || self.has_overflowed(pair.0)
+                || self.met_late.contains(pair)
+                || pair.0 == pair.1 && self.was_absent(pair.1);
             ensure(stream.gaps == 0 || has_cause, || {
                 format!("a gap on {pair:?}, although both were always present")
             })?;

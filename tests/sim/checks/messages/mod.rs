@@ -17,10 +17,11 @@ use cluster_gossip::store::events::queue::{Queue, ReaderMode};
 use cluster_gossip::store::messages::requests::Request;
 use cluster_gossip::store::messages::sending::Outgoing;
 use cluster_gossip::time::Time;
-use cluster_gossip::{Error, ListenOptions, MemberStatus, ReplyStatus, Status, To};
+use cluster_gossip::{Error, ListenOptions, Listener, MemberStatus, ReplyStatus, Status, To};
 use rand::rngs::SmallRng;
 use rand::{RngCore, SeedableRng};
 
+use crate::run::SECOND;
 use crate::world::World;
 use history::History;
 use ledger::{Ledger, Pair};
@@ -69,6 +70,8 @@ struct App {
 pub struct Messengers {
     apps: BTreeMap<usize, App>,
     last_number: u64,
+    /// When the first node saw the second one die, if that began a grace that has not ended.
+    graces: BTreeMap<Pair, Time>,
     pub ledger: Ledger,
     pub history: History,
     /// Number of messages that listeners have read.
@@ -158,13 +161,12 @@ impl Messengers {
         let count = self.with_send_room(world, node, |store, now| store.send(now, message))?;
         let store = &world.nodes[node].store;
         let find = |id: &str| node_of(world, store.members.find(id)?.0);
-        let listeners = |topic| -> Vec<usize> {
-            let known = store.listeners(world.now, Some(topic));
+        let nodes = |known: Vec<Listener>| -> Vec<usize> {
             known.iter().filter_map(|listener| find(&listener.member)).collect()
         };
-        let addressed = listeners(topic);
+        let addressed = nodes(store.listeners(world.now, Some(topic)));
         let audience = &mut self.app(world, node).audience;
-        audience.extend(listeners(ORDERED));
+        audience.extend(nodes(store.listeners_with_grace(world.now, ORDERED)));
         // A listener that the sender skips, because it seems dead, is owed at least a gap.
         let receivers: Vec<usize> = match to {
             To::All => audience.iter().copied().collect(),
@@ -225,7 +227,32 @@ impl Messengers {
         Ok(())
     }
 
+    /// Notes whether a member's absence may lose messages. It may not if it begins with a grace,
+    /// and ends within `message_grace`.
+    fn follow_grace(&mut self, world: &World, node: usize, event: &Event) {
+        let Some(member) = &event.member else { return };
+        let at = &world.nodes[node];
+        for other in (0..world.nodes.len()).filter(|n| world.nodes[*n].id == member.id()) {
+            let pair = (node, other);
+            if matches!(event.kind, kind::MEMBER_JOINED | kind::MEMBER_RETURNED) {
+                self.ledger.on_joined(pair);
+            }
+            let began = self.graces.remove(&pair).unwrap_or(world.now);
+            // The application sees a death a little later than the engine.
+            let has_expired = world.now.since(began) + SECOND > at.settings.message_grace;
+            let life = world.nodes[other].nonce;
+            if has_expired || event.conflated > 1 || life != member.life.nonce {
+                self.ledger.give_up(pair);
+            } else if at.store.members.is_in_grace(life) {
+                self.graces.insert(pair, began);
+            } else if !member.status.is_present() {
+                self.ledger.give_up(pair);
+            }
+        }
+    }
+
     fn on_event(&mut self, world: &mut World, node: usize, event: &Event) -> Result<(), String> {
+        self.follow_grace(world, node, event);
         // Conflated events may hide a short absence.
         if let Some(member) = &event.member
             && (!member.status.is_present()

@@ -8,7 +8,7 @@ use super::Case;
 use super::elections::{Election, Quorum, Voter, is_majority};
 use super::joining::Joiner;
 use super::latency::{Carrier, Recovery};
-use super::messages::{Limit, Missing, Sender};
+use super::messages::Missing;
 use super::requests::Call;
 
 /// Write rate in bytes per second from which a write backlog never ends: 64 KiB in 100 ms.
@@ -23,10 +23,6 @@ pub enum KnownFailure {
     NoLeaderAfterLossOfCrowdedHost,
     /// A job that returns at once never adds voters, so it stops with its first winner's host.
     ShortJobStopsWithFirstWinner,
-    /// A listener gets no gap if it was separated from a sender that leaves before they meet again.
-    NoGapIfSenderLeavesWhileSeparated,
-    /// A full send buffer drops the backlogs of healthy listeners that share a slow link.
-    SlowLinkDropsMessages,
     /// A fast writer that has had a write backlog keeps delaying its writes.
     WriteBacklogNeverEnds,
 }
@@ -36,8 +32,6 @@ impl KnownFailure {
         KnownFailure::NoLeaderAfterLossAndCleanExit,
         KnownFailure::NoLeaderAfterLossOfCrowdedHost,
         KnownFailure::ShortJobStopsWithFirstWinner,
-        KnownFailure::NoGapIfSenderLeavesWhileSeparated,
-        KnownFailure::SlowLinkDropsMessages,
         KnownFailure::WriteBacklogNeverEnds,
     ];
 }
@@ -73,16 +67,7 @@ impl Classify for Election {
     }
 }
 
-impl Classify for Missing {
-    fn known_failure(&self) -> Option<KnownFailure> {
-        if self.has_gap {
-            let is_overflow = !self.was_disturbed && self.limit == Some(Limit::SendBuffer);
-            return is_overflow.then_some(KnownFailure::SlowLinkDropsMessages);
-        }
-        let has_left_apart = self.sender == Sender::Left && self.was_cut_off;
-        has_left_apart.then_some(KnownFailure::NoGapIfSenderLeavesWhileSeparated)
-    }
-}
+impl Classify for Missing {}
 
 impl Classify for Recovery {
     fn known_failure(&self) -> Option<KnownFailure> {
@@ -95,7 +80,6 @@ impl Classify for Recovery {
 mod tests {
     use super::super::elections::HostLoss;
     use super::super::elections::tests::leaderless;
-    use super::super::messages::tests::FLAGGED;
     use super::Voter::{Left, Running, Vanished};
     use super::*;
 
@@ -105,11 +89,6 @@ mod tests {
         for voters in [&[Vanished, Running, Running][..], &[Left, Left, Running], &[Vanished]] {
             let election = Election { host_loss, ..leaderless(voters) };
             assert!(election.is_violated() && election.known_failure().is_none(), "{voters:?}");
-        }
-        let silent = Missing { has_gap: false, ..FLAGGED };
-        let left = Missing { sender: Sender::Left, was_cut_off: false, ..silent };
-        for missing in [silent, left, Missing { was_disturbed: false, ..FLAGGED }] {
-            assert!(missing.is_violated() && missing.known_failure().is_none(), "{missing:?}");
         }
     }
 }

@@ -9,6 +9,8 @@ pub enum Sender {
     Running,
     /// It has exited cleanly, whether or not its flush succeeded.
     Left,
+    /// The same, but it was separated from the listener, and no survivor has seen it leave.
+    LeftUnheard,
     Crashed,
 }
 
@@ -17,7 +19,7 @@ pub enum Sender {
 pub enum Limit {
     /// The sender has filled its `max_message_buffer`.
     SendBuffer,
-    /// One of the two members has declared the other dead, or has banned it.
+    /// One of the two members has banned the other, or has considered it dead outside a grace.
     Separation,
     /// The sender has left, and its flush has timed out.
     LeaveTimeout,
@@ -37,8 +39,6 @@ pub struct Missing {
     /// A fault has touched the sender or the listener since the cluster was last healthy. A slow
     /// link that all listeners share is not a fault: it must only slow the sender down.
     pub was_disturbed: bool,
-    /// The two members were separated when the message was sent, or afterwards.
-    pub was_cut_off: bool,
 }
 
 impl Case for Missing {
@@ -48,6 +48,8 @@ impl Case for Missing {
         let violated = |why: &str| Verdict::Violated(why.to_owned());
         if self.sender == Sender::Crashed {
             if self.has_gap { Verdict::Held } else { Verdict::Excused(Excuse::SenderCrashed) }
+        } else if !self.has_gap && self.sender == Sender::LeftUnheard {
+            Verdict::Excused(Excuse::SenderLeftUnheard)
         } else if !self.has_gap {
             violated("a listener got neither a message nor a gap")
         } else if !self.was_disturbed {
@@ -61,11 +63,11 @@ impl Case for Missing {
 }
 
 #[cfg(test)]
-pub(super) mod tests {
+mod tests {
     use super::*;
 
     /// A loss that the manual allows: the listener was declared dead, and got a gap.
-    pub const FLAGGED: Missing = Missing {
+    const FLAGGED: Missing = Missing {
         number: 1,
         from: 0,
         to: Some(1),
@@ -73,7 +75,6 @@ pub(super) mod tests {
         has_gap: true,
         limit: Some(Limit::Separation),
         was_disturbed: true,
-        was_cut_off: true,
     };
 
     #[test]

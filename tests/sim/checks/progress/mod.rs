@@ -38,6 +38,8 @@ pub enum Excuse {
     VotersVanishedAndCrashed,
     /// A sender has crashed, so its last messages can be lost without a gap.
     SenderCrashed,
+    /// A sender has left while it was cut off from all survivors, to which that looks like a crash.
+    SenderLeftUnheard,
     /// A node neither lists a synced member nor has one among its seeds.
     NoSyncedContact,
 }
@@ -49,7 +51,7 @@ impl Excuse {
             Excuse::TooFewCandidates
             | Excuse::MostVotersVanished
             | Excuse::VotersVanishedAndCrashed => Check::Elections,
-            Excuse::SenderCrashed => Check::Messages,
+            Excuse::SenderCrashed | Excuse::SenderLeftUnheard => Check::Messages,
             Excuse::NoSyncedContact => Check::Joining,
         }
     }

@@ -11,6 +11,7 @@ use std::time::Duration;
 
 use cluster_gossip::To;
 use cluster_gossip::config::settings::Settings;
+use cluster_gossip::time::Time;
 use rand::Rng;
 use rand::seq::{IndexedRandom, SliceRandom};
 
@@ -27,6 +28,9 @@ use crate::world::{Start, Uplink, World};
 
 /// Time in which a healthy election starts and makes all its candidates voters.
 const ELECTION_SETTLE_TIME: Duration = LEASE_MAX.saturating_mul(4);
+
+/// The part of a `message_grace` in which the members find each other after an outage.
+const REUNION_TIME: Duration = Duration::from_secs(30);
 
 /// The port of the first additional worker on a host.
 const WORKER_PORT: u16 = 4100;
@@ -63,6 +67,10 @@ pub enum Drill {
         pause: Duration,
         delay: Duration,
     },
+    /// A listener is partitioned from all other members, one of which keeps broadcasting.
+    CutOffListener {
+        seconds: u32,
+    },
     /// A member that obeys backpressure broadcasts more than its uplink can carry.
     SaturateUplink {
         bytes_per_second: u32,
@@ -98,6 +106,7 @@ impl Run<'_> {
                     let pause = MS * rng.random_range(100..30_000);
                     let delay = pause.mul_f64(rng.random());
                     drills.push(Drill::LeaveDuringPause { pause, delay });
+                    drills.push(Drill::CutOffListener { seconds: rng.random_range(1..=60) });
                     let bytes_per_second = *[60_000, 125_000, 250_000, 1_250_000].choose(rng)?;
                     drills.push(Drill::SaturateUplink { bytes_per_second });
                 }
@@ -121,6 +130,7 @@ impl Run<'_> {
         match drill {
             Drill::LoseHost(drill) => self.lose_one_host(drill)?,
             Drill::LeaveDuringPause { pause, delay } => self.leave_during_pause(pause, delay)?,
+            Drill::CutOffListener { seconds } => self.cut_off_listener(seconds)?,
             Drill::SaturateUplink { bytes_per_second } => self.saturate_uplink(bytes_per_second)?,
             Drill::DisturbStream(drill) => self.disturb_stream(drill)?,
         }
@@ -227,6 +237,24 @@ impl Run<'_> {
         self.broadcast(publisher, 300, 8, 3 * MS);
         self.world.leave(publisher);
         self.require_messages(deadline)
+    }
+
+    fn cut_off_listener(&mut self, seconds: u32) -> Result<(), String> {
+        let [listener, sender] = self.draw_listener_and_sender();
+        self.world.partition(&[listener]);
+        self.broadcast(sender, 4 * seconds, 2000, SECOND / 4);
+        self.world.heal();
+        let is_covered = |node: usize| {
+            let settings = &self.world.nodes[node].settings;
+            settings.message_grace.min(settings.departed_grace) >= seconds * SECOND + REUNION_TIME
+        };
+        if self.world.members().into_iter().all(is_covered)
+            && let Some(apps) = &mut self.workloads.messengers
+        {
+            // Such an outage counts as no fault, so any loss is a violation.
+            apps.history.healthy_at = Time::NEVER;
+        }
+        self.require_messages(self.world.now + recovery_time(&self.world))
     }
 
     fn saturate_uplink(&mut self, bytes_per_second: u32) -> Result<(), String> {

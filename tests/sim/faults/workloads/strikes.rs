@@ -10,7 +10,7 @@ use crate::faults::Fault;
 use crate::faults::adversary::Run;
 use crate::faults::inject::Undo;
 use crate::run::MS;
-use crate::world::Start;
+use crate::world::{Start, Uplink};
 
 /// The key that a process updates until its long pause, and again when it wakes.
 const COUNTER: &str = "counter";
@@ -28,6 +28,7 @@ impl Run<'_> {
             Fault::OneWaySplit => self.split_one_way(),
             Fault::LongPause => self.pause_beyond_grace(),
             Fault::StrandSeed => return self.strand_seed(),
+            Fault::SlowUplink => self.slow_uplink(),
             Fault::Outage => return self.outage(),
             _ => unreachable!("{fault:?} is of another group"),
         }
@@ -44,6 +45,15 @@ impl Run<'_> {
         pairs.iter().filter(|(a, b)| a != b).for_each(|(a, b)| self.world.cuts.one_way(*a, *b));
         self.world.disturb_all();
         self.later(500, 20_000, Undo::OneWay);
+    }
+
+    fn slow_uplink(&mut self) {
+        let rate = self.world.rng.random_range(250e3..2500e3);
+        let queue = MS * self.world.rng.random_range(20..200);
+        self.world.net.uplink = Some(Uplink { rate, queue });
+        self.world.net.shares_uplink = self.world.rng.random_bool(0.5);
+        self.world.disturb_all();
+        self.later(2000, 20_000, Undo::Network);
     }
 
     fn split_one_way(&mut self) {

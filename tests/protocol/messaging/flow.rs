@@ -1,0 +1,82 @@
+//! Flow control: ordered sends, slow links, and senders that share a receiver.
+
+use cluster_gossip::{Status, To};
+use gossip_sim::run::{MS, SECOND, seeds};
+use gossip_sim::world::Uplink;
+
+use super::messages::{LARGE, Test};
+
+#[test]
+fn delivered_message_is_queued_at_every_receiver() {
+    for seed in seeds(2) {
+        let mut test = Test::new(seed, 4, LARGE);
+        test.world.net.loss = 0.05;
+        for sent in 1..=40 {
+            assert_eq!(test.send(To::All, [50, 100_000][sent % 2]), Ok(3));
+            let ticket = test.request_acknowledgements();
+            let store = test.world.nodes[0].store.clone();
+            assert!(test.world.run_until(SECOND, MS / 10, |_| store.is_delivered(ticket)));
+            assert_eq!(test.world.sum("direct_messages_received"), 3 * sent as u64);
+        }
+    }
+}
+
+#[test]
+fn ordered_sends_wait_for_a_paused_receiver_only_once() {
+    let mut test = Test::new(0, 3, LARGE);
+    let store = test.world.nodes[0].store.clone();
+    test.world.pause(2, 3 * SECOND);
+    for expected in [250 * MS..400 * MS, MS..10 * MS, MS..10 * MS] {
+        let start = test.world.now;
+        assert_eq!(test.send(To::All, 8), Ok(2));
+        let ticket = test.request_acknowledgements();
+        test.world.run_until(SECOND, MS, |_| store.is_delivered(ticket));
+        let waited = test.world.now.since(start);
+        assert!(expected.contains(&waited) && !store.is_sent(ticket), "{waited:?}");
+    }
+    test.expect(6);
+}
+
+#[test]
+fn slow_uplink_carries_messages_rather_than_retransmissions() {
+    for has_tcp in [true, false] {
+        let mut test = Test::new(0, 20, 256 << 10);
+        test.world.nodes[0].tcp_blocked = !has_tcp;
+        test.world.net.uplink = Some(Uplink { rate: 250_000.0, queue: 100 * MS });
+        for _ in 0..800 {
+            assert!(matches!(test.send(To::All, 10_000), Ok(19) | Err(Status::Limit)));
+            test.run(50 * MS);
+        }
+        assert_eq!(test.world.sum("direct_messages_dropped"), 0);
+        println!("{} copies of the 1,000 that fit the link; TCP: {has_tcp}", test.apps.received);
+        assert!(test.apps.received > 500);
+    }
+}
+
+#[test]
+fn stalled_receiver_keeps_a_backlog_that_a_slow_receiver_needs_too() {
+    let mut test = Test::new(0, 3, 1 << 20);
+    test.world.net.uplink = Some(Uplink { rate: 100_000.0, queue: 100 * MS });
+    test.world.pause(2, 4 * SECOND);
+    assert_eq!(test.send(To::All, 800_000), Ok(2));
+    test.run(3 * SECOND);
+    assert_eq!(test.send(To::All, 800_000), Err(Status::Limit));
+    test.expect(2);
+}
+
+#[test]
+fn streams_of_large_messages_leave_another_sender_its_turn() {
+    for seed in seeds(2) {
+        let mut test = Test::new(seed, 6, 16 << 20);
+        test.world.net.uplink = Some(Uplink { rate: 5e6, queue: 20 * MS });
+        for sender in (2..6).cycle().take(4 * 12) {
+            test.apps.send(&mut test.world, sender, To::Member("m1"), 1 << 20).unwrap();
+        }
+        test.run(100 * MS);
+        test.apps.request(&mut test.world, 0, To::Member("m1"), (100_000, SECOND)).unwrap();
+        test.run(SECOND);
+        assert_eq!(test.apps.outcomes, [("ok", 1)].into());
+        assert!(test.apps.received < 40, "the streams must outlast the request");
+        test.expect(48);
+    }
+}

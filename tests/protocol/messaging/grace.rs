@@ -1,0 +1,203 @@
+//! Outages with and without `message_grace`: which messages arrive, and who gets a gap.
+
+use std::time::Duration;
+
+use cluster_gossip::store::events::hub::Filter;
+use cluster_gossip::store::events::queue::Queue;
+use cluster_gossip::{ListenOptions, Status, To};
+use gossip_sim::checks::messages::ORDERED;
+use gossip_sim::run::{MS, SECOND, seeds};
+
+use super::messages::{LARGE, Test};
+use crate::helpers::{deployment, until_dead, until_whole};
+
+const GRACE: Duration = Duration::from_secs(90);
+
+impl Test {
+    fn with_grace(seed: u64, grace: Duration, buffer: usize) -> Test {
+        let mut world = deployment(seed);
+        world.base.message_grace = grace;
+        world.base.max_message_buffer = buffer;
+        Test::in_world(seed, world, 4)
+    }
+
+    /// Partitions member 3 from the others until they consider it dead.
+    fn cut_off(&mut self) {
+        self.world.partition(&[3]);
+        until_dead(&mut self.world, self.seed, "m3");
+    }
+
+    fn reunite(&mut self) {
+        self.world.heal();
+        until_whole(&mut self.world, self.seed, 120 * SECOND);
+        self.run(5 * SECOND);
+    }
+
+    fn gaps_at(&self, node: usize) -> u64 {
+        self.world.nodes[node].metric("direct_message_gaps")
+    }
+
+    fn listeners_with_grace(&self) -> usize {
+        self.world.nodes[0].store.listeners_with_grace(self.world.now, ORDERED).len()
+    }
+}
+
+#[test]
+fn outage_or_pause_of_a_minute_loses_nothing_and_causes_no_gap() {
+    for seed in seeds(4) {
+        let mut test = Test::with_grace(seed, GRACE, LARGE);
+        // The receivers have a part of this message when the outage begins.
+        assert_eq!(test.send(To::All, 2 << 20), Ok(3));
+        test.run(2 * MS);
+        if seed & 2 == 0 {
+            test.world.partition(&[2, 3]);
+        } else {
+            test.world.pause(3, 60 * SECOND);
+        }
+        let mut receivers = 3;
+        for _ in 0..60 {
+            receivers = test.send(To::All, 1000).unwrap();
+            test.run(SECOND);
+        }
+        assert!(receivers < 3, "a member within its grace is not counted");
+        test.reunite();
+        test.expect(3 * 61);
+        assert_eq!(test.world.sum("direct_message_gaps"), 0);
+    }
+}
+
+#[test]
+fn member_within_its_grace_gets_named_messages_but_no_work_and_delays_nobody() {
+    let mut test = Test::with_grace(0, GRACE, LARGE);
+    test.cut_off();
+    assert_eq!(test.listeners_with_grace(), 3);
+    assert_eq!(test.send(To::Member("m3"), 8), Ok(0));
+    (0..6).for_each(|_| assert_eq!(test.send(To::Any, 8), Ok(1)));
+    let request = test.apps.request(&mut test.world, 0, To::Member("m3"), (8, SECOND));
+    assert_eq!(request.unwrap_err().status(), Status::NotFound);
+    let ticket = test.request_acknowledgements();
+    test.run(100 * MS);
+    assert!(test.world.nodes[0].store.is_sent(ticket));
+    assert_eq!(test.apps.received, 6);
+    test.reunite();
+    test.expect(7);
+}
+
+#[test]
+fn outage_beyond_the_grace_frees_the_buffer_and_causes_a_gap() {
+    let mut test = Test::with_grace(0, 10 * SECOND, LARGE);
+    test.cut_off();
+    assert_eq!(test.send(To::All, 8), Ok(2));
+    test.run(12 * SECOND);
+    assert_eq!(test.world.nodes[0].metric("direct_message_send_buffer_bytes"), 0);
+    assert_eq!(test.send(To::Member("m3"), 8), Err(Status::NotFound));
+    test.reunite();
+    assert!(matches!(test.gaps_and_owed(3), (1.., 1)));
+}
+
+#[test]
+fn crashed_or_banned_member_has_no_grace() {
+    let mut test = Test::with_grace(0, GRACE, LARGE);
+    test.world.kill(2);
+    until_dead(&mut test.world, 0, "m2");
+    test.cut_off();
+    assert_eq!(test.listeners_with_grace(), 2);
+    assert_eq!(test.send(To::All, 8), Ok(1));
+    test.world.call(0, |engine, now| engine.ban(now, "m3").unwrap());
+    test.run(SECOND);
+    assert_eq!(test.listeners_with_grace(), 1);
+    assert_eq!(test.world.nodes[0].metric("direct_message_send_buffer_bytes"), 0);
+}
+
+#[test]
+fn full_buffer_drops_kept_messages_instead_of_blocking_the_sender() {
+    let mut test = Test::with_grace(0, GRACE, 256 << 10);
+    test.cut_off();
+    for _ in 0..200 {
+        assert_eq!(test.send(To::All, 4000), Ok(2));
+        test.run(5 * MS);
+    }
+    test.reunite();
+    assert!(matches!(test.gaps_and_owed(3), (1.., 0)));
+    assert_eq!(test.gaps_at(1), 0);
+}
+
+#[test]
+fn job_that_comes_and_goes_during_an_absence_causes_a_gap() {
+    for grace in [Duration::ZERO, GRACE] {
+        let mut test = Test::with_grace(0, grace, LARGE);
+        test.world.pause(3, 40 * SECOND);
+        test.run(25 * SECOND);
+        let job = test.world.start("job", &[0], |_| ());
+        test.run(SECOND);
+        assert_eq!(test.apps.send(&mut test.world, job, To::All, 8), Ok(2));
+        test.world.leave(job);
+        test.run(20 * SECOND);
+        assert!(test.gaps_and_owed(3).0 > 0, "member 0 is a witness; grace {grace:?}");
+    }
+}
+
+#[test]
+fn sender_that_ends_with_kept_messages_causes_a_gap() {
+    for has_left in [true, false] {
+        let mut test = Test::with_grace(0, 30 * SECOND, LARGE);
+        test.cut_off();
+        assert_eq!(test.send(To::All, 8), Ok(2));
+        if has_left {
+            test.world.leave(0);
+        } else {
+            test.world.lose_host(0);
+        }
+        test.run(SECOND);
+        assert!(!test.world.nodes[0].running());
+        test.world.heal();
+        test.run(45 * SECOND);
+        assert!(test.gaps_and_owed(3).0 > 0, "has left: {has_left}");
+    }
+}
+
+#[test]
+fn lost_host_causes_no_gap() {
+    let mut test = Test::with_grace(0, 10 * SECOND, LARGE);
+    assert_eq!(test.send(To::All, 8), Ok(3));
+    test.expect(3);
+    test.world.lose_host(0);
+    test.run(30 * SECOND);
+    assert_eq!(test.world.sum("direct_message_gaps"), 0);
+}
+
+#[test]
+fn reunion_with_a_member_without_a_grace_causes_gaps_on_both_sides() {
+    let mut test = Test::with_grace(0, GRACE, LARGE);
+    let other = test.world.start("other", &[0], |it| it.message_grace = Duration::ZERO);
+    test.apps.listen(&mut test.world, other);
+    test.run(10 * SECOND);
+    test.world.partition(&[other]);
+    test.run(30 * SECOND);
+    test.reunite();
+    assert!(test.gaps_at(1) > 0 && test.gaps_at(other) > 0);
+}
+
+#[test]
+fn topic_that_is_opened_during_an_outage_gets_a_gap() {
+    let mut test = Test::with_grace(0, GRACE, LARGE);
+    test.world.partition(&[0]);
+    until_dead(&mut test.world, 0, "m0");
+    test.apps.listen(&mut test.world, 0);
+    test.run(5 * SECOND);
+    assert_eq!(test.apps.send(&mut test.world, 1, To::Others, 8), Ok(2));
+    test.reunite();
+    assert!(test.apps.ledger.gaps_and_owed((1, 0)).0 > 0);
+}
+
+#[test]
+fn own_death_causes_a_gap_also_for_a_listener_that_skips_its_own_node() {
+    let mut test = Test::with_grace(0, Duration::ZERO, LARGE);
+    let queue = Queue::new(0);
+    let filter = Filter::listener("t", ListenOptions::new().no_self());
+    test.world.nodes[0].store.listen(test.world.now, filter, &queue, (1 << 40, 0)).unwrap();
+    test.world.pause(0, 25 * SECOND);
+    test.run(30 * SECOND);
+    let events = queue.take(0, Some(Duration::ZERO), &|| test.world.now).unwrap();
+    assert!(events[0].entry.as_ref().is_some_and(|view| view.gap && view.member() == "m0"));
+}
