@@ -17,6 +17,8 @@ pub trait Io {
     fn stream(&mut self, to: SocketAddr, bytes: Vec<u8>, datagram_max: usize);
     /// Looks up `host:port`; the result is reported with `Engine::handle_resolved` later.
     fn resolve(&mut self, seed: String);
+    /// Carries out [`Action::ListRegistry`].
+    fn list_registry(&mut self, registry: String);
     /// Tries to open a TCP connection within `timeout`, and sends `greeting`. The result is
     /// reported with `Engine::handle_connected`, and a second time if another process shows itself.
     fn connect(&mut self, to: SocketAddr, timeout: Duration, greeting: Vec<u8>);
@@ -68,6 +70,7 @@ pub fn drain(engine: &mut Engine, io: &mut impl Io, budget: usize) -> bool {
         match action {
             _ if engine.cuts_action(&action) => {}
             Action::Resolve(seed) => io.resolve(seed),
+            Action::ListRegistry(registry) => io.list_registry(registry),
             Action::Connect { to, timeout, greeting } => io.connect(to, timeout, greeting),
             Action::Echo { to, timeout } => io.echo(to, timeout),
             Action::Unreached(by) => io.unreached(by),

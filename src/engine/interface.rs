@@ -81,6 +81,8 @@ pub enum Report {
 pub enum Action {
     /// Resolve this `host:port`, then call `Engine::handle_resolved`.
     Resolve(String),
+    /// Look up this registry, then call `Engine::handle_listing`.
+    ListRegistry(String),
     /// Open a TCP connection, send a message, and close the connection again. Call
     /// `Engine::handle_connected` with the result, and once more if the other side answers or
     /// closes the connection itself.

@@ -89,6 +89,8 @@ pub use coordination::delivery::Outcome;
 use coordination::heartbeat::Heartbeat;
 use coordination::latest::Latest;
 use coordination::leases::Leases;
+use coordination::registry::Registry;
+use coordination::retired::Retired;
 use coordination::roster::Roster;
 use coordination::shared::Carrier;
 use coordination::topology::Topology;
@@ -163,6 +165,8 @@ pub struct Engine {
     topology: Topology,
     roster: Option<Box<Roster>>,
     leases: Leases,
+    registry: Option<Box<Registry>>,
+    retired: Retired,
     carrier: Carrier,
     path_faults: PathFaults,
     alerts: PublishedAlerts,
@@ -265,6 +269,8 @@ impl Engine {
             topology: Topology::default(),
             roster: Roster::new(&mut cx),
             leases: Leases::default(),
+            registry: Registry::new(&mut cx),
+            retired: Retired::default(),
             carrier: Carrier::default(),
             path_faults: PathFaults::default(),
             alerts: PublishedAlerts::default(),
@@ -336,6 +342,10 @@ impl Engine {
         while let Some(news) = self.cx.store.news.take() {
             let cx = &mut self.cx;
             self.bans.on_news(cx, news);
+            if news.has(News::BANS) {
+                let ids = self.retired.apply(cx);
+                self.leases.on_members_retired(cx, &ids);
+            }
             self.leases.on_news(cx, news);
             if self.leases.is_active() && (news.has(News::CANDIDATES) || news.has(News::VIEW)) {
                 cx.store.review_seats(cx.now, cx.clocks.steady);

@@ -27,6 +27,7 @@ timers! {
     Heartbeat: "The heartbeat is published.",
     Bans: "A ban ends, or changes of a long list of bans are published.",
     Roster: "The roster has news, or waits for something.",
+    Registry: "The registry is looked up.",
     Leases: "A lease is requested, renewed or lost.",
     Shared: "A shared value expires, or may need another carrier.",
     Content: "Contents are compared with a peer.",

@@ -33,11 +33,15 @@ pub mod key {
     pub const WARNINGS: &str = "cluster:warnings";
     /// Present if the member adopts its encryption mode from the other members.
     pub const SEAL: &str = "cluster:seal";
+    /// The member's registry, and the voters that it has listed, as text.
+    pub const REGISTRY: &str = "cluster:registry";
+    /// The IDs of the dead members that an operator has just retired, separated by NUL bytes.
+    pub const RETIRED: &str = "cluster:retired";
 
     /// All reserved keys.
-    pub const ALL: [&str; 13] = [
+    pub const ALL: [&str; 15] = [
         TOPOLOGY, HEARTBEAT, LEFT, BANNED, PATHS, NAME, ROSTER, VOTE, SHARES, VERSION, WARNINGS,
-        SEAL, GRACE,
+        SEAL, GRACE, REGISTRY, RETIRED,
     ];
 }
 

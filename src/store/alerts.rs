@@ -8,7 +8,7 @@ use crate::lock::Mutex;
 
 /// The causes that are published. The others are expected during routine operations, such as a
 /// silent seed, or already follow from the member list.
-const CAUSES: [&str; 22] = [
+const CAUSES: [&str; 23] = [
     "bans",
     "cluster",
     "journal_limit",
@@ -22,6 +22,7 @@ const CAUSES: [&str; 22] = [
     "no_leader",
     "plain",
     "refused",
+    "registry",
     "replayed",
     "resources",
     "sealed",

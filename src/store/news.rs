@@ -19,7 +19,7 @@ impl News {
     pub(crate) const SHARED: News = News(2);
     /// A member has changed, or the state of this node, or whether it is synced.
     pub(crate) const VIEW: News = News(4);
-    /// The ban list of a member has changed.
+    /// The ban list of a member has changed, or it has retired other members.
     pub(crate) const BANS: News = News(8);
     /// A vote on the roster has changed, or an entry that the roster lists.
     pub(crate) const ROSTER: News = News(16);
@@ -40,12 +40,13 @@ enum Keys {
 }
 
 /// The reserved keys that services follow.
-const KEYS: [(Keys, News); 7] = [
+const KEYS: [(Keys, News); 8] = [
     (Keys::Prefix(SHARED_PREFIX), News::SHARED),
     (Keys::Exact(key::SHARES), News::MARKS),
     (Keys::Prefix(LEAD_PREFIX), News::CANDIDATES),
     (Keys::Prefix(VOTER_PREFIX), News::CANDIDATES),
     (Keys::Exact(key::BANNED), News::BANS),
+    (Keys::Exact(key::RETIRED), News::BANS),
     (Keys::Exact(key::ROSTER), News::ROSTER),
     (Keys::Exact(key::VOTE), News::ROSTER),
 ];

@@ -33,6 +33,7 @@ fn good(row: &Setting) -> Vec<(String, String)> {
             let values: &[&str] = match row.name() {
                 "bind" => &["127.0.0.1:0", "[::]:4711"],
                 "advertise" => &["10.0.0.7", "host.example:4711", "[::1]:4711"],
+                "registry" => &["shop:4711", "dnssrv+_gossip._udp.shop", "file+/etc/members"],
                 _ => &["member-1", "größe 1", "db1/4242", "/run/secrets/gossip"],
             };
             values.iter().copied().chain([text(row.default)]).map(same).collect()
@@ -62,6 +63,7 @@ fn bad(row: &Setting) -> Vec<String> {
         Type::Text => match row.name() {
             "bind" | "advertise" => &["not an address", "1:2:3", "host:port", "0.0.0.0:65536"],
             "cluster" => &["", " x", "a\nb", "a\0b"],
+            "registry" => &["a,b", "10.0.0.7", "lan+4710", "a:0", "a\0b"],
             "zone" => &["x ", "a\nb", "eu,us"],
             _ => &[" x", "x ", "a\nb", "a\0b"],
         },

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use crate::config::settings::Settings;
 use crate::engine::Engine;
+use crate::engine::coordination::retired;
 use crate::engine::discovery::observer::observing;
 use crate::engine::input::seal_following;
 use crate::engine::input::test_cut;
@@ -125,6 +126,19 @@ impl Engine {
         self.require_member()?;
         self.begin(now);
         let result = removal::end_grace_of(&mut self.cx, id);
+        self.finish();
+        result
+    }
+
+    /// Makes all members count these dead members as having left. Returns the sequence number of
+    /// the request.
+    ///
+    /// # Errors
+    /// `InvalidArgument`: not a member ID, or the member is present. All errors of `set`.
+    pub fn retire(&mut self, now: Time, ids: &[String]) -> Result<u64> {
+        self.require_member()?;
+        self.begin(now);
+        let result = retired::request(&mut self.cx, ids);
         self.finish();
         result
     }

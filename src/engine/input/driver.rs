@@ -115,6 +115,7 @@ impl Engine {
             Timer::Heartbeat => self.heartbeat.on_timeout(cx),
             Timer::Bans => self.bans.on_timeout(cx),
             Timer::Roster => self.roster.iter_mut().for_each(|roster| roster.look(cx)),
+            Timer::Registry => self.on_registry_timeout(),
             Timer::Leases => self.leases.on_timeout(cx),
             Timer::Shared => self.carrier.on_timeout(cx, self.deliveries.lowest_awaited()),
             Timer::Content => {
@@ -252,6 +253,7 @@ impl Engine {
             self.detector.on_connected(cx, to, reached);
         }
         self.leases.on_connected(cx, to, reached);
+        self.registry.iter_mut().for_each(|registry| registry.on_connected(cx, to, reached));
         self.joining.seeds.on_connected(cx, to, reached);
         // A proxy may close a connection although the member runs.
         if !(reached == Reached::Other && self.detector.is_behind_proxy(cx, to)) {

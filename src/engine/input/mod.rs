@@ -16,6 +16,7 @@ pub(in crate::engine) mod housekeeping;
 pub(in crate::engine) mod nearby;
 pub(in crate::engine) mod observer;
 pub(in crate::engine) mod receive;
+mod registry;
 pub(in crate::engine) mod rejected;
 pub(in crate::engine) mod replays;
 pub(in crate::engine) mod roll_out;

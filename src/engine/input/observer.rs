@@ -26,7 +26,7 @@ pub(in crate::engine) fn needs_timer(role: Role, timer: Timer) -> bool {
     role == Role::Member
         || matches!(timer, Expiry | Gap | Repair | Backlog | Topology | Bans | Housekeeping)
         || timer == TestCut
-        || matches!(timer, Seeds | Hints | Beacon | Observe | Roster | Shared)
+        || matches!(timer, Seeds | Hints | Beacon | Observe | Roster | Shared | Registry)
 }
 
 /// Whether an effect concerns a role. Most of them lead to tasks of members.

@@ -14,6 +14,7 @@ pub(crate) mod distance;
 pub(in crate::engine) mod member;
 pub(in crate::engine) mod memory;
 pub(in crate::engine) mod peer;
+pub(in crate::engine) mod registry;
 pub(in crate::engine) mod ring;
 pub(in crate::engine) mod role;
 pub(in crate::engine) mod sums;
@@ -90,6 +91,8 @@ pub(in crate::engine) struct Members {
     pub expiries: BTreeSet<(Time, LifeId)>,
     /// Ids with a ban in force.
     pub banned: HashSet<String>,
+    /// What the registry has shown about the members.
+    pub registry: registry::Findings,
     /// Lives whose latest claim is tracked: this node notes which peers know it. The value is the
     /// number of rumors that wait for that.
     pub tracked: HashMap<LifeId, u32>,
@@ -129,6 +132,7 @@ impl Members {
             vacated: HashSet::default(),
             expiries: BTreeSet::new(),
             banned: HashSet::default(),
+            registry: Default::default(),
             tracked: HashMap::default(),
             local_rtt_us: None,
             ip_versions: [false; 2],

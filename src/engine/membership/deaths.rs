@@ -6,11 +6,14 @@
 //! it was merely partitioned.
 
 use std::cmp::Reverse;
+use std::collections::BTreeSet;
 
 use crate::engine::context::Context;
 use crate::engine::link::outbox::Target;
-use crate::engine::membership::{inform, removal};
-use crate::model::{Claim, JoinStage, LifeId, MemberStatus};
+use crate::engine::log::Known;
+use crate::engine::members::departed::DepartedRole;
+use crate::engine::membership::{inform, merge, removal};
+use crate::model::{Cause, Claim, JoinStage, LifeId, MemberStatus};
 use crate::wire::frame::{Record, kind};
 
 /// Maximum number of deaths in a list: a few packets.
@@ -44,6 +47,25 @@ pub(in crate::engine) fn on_deaths(cx: &mut Context, records: &[Record]) {
     }
     history.sort_by_key(|claim| Reverse(claim.since));
     history.truncate(DEATHS_MAX);
+}
+
+/// Turns the deaths of the members with these IDs into departures.
+pub(in crate::engine) fn retire(cx: &mut Context, ids: &BTreeSet<&str>) {
+    let is_retired =
+        |claim: &Claim| claim.status == MemberStatus::Dead && ids.contains(claim.life.id.as_str());
+    cx.membership.earlier_deaths.retain(|claim| !is_retired(claim));
+    let known = cx.members.others().map(|(_, m)| &*m.claim).chain(cx.members.departed.claims());
+    let dead: Vec<Claim> = known.filter(|claim| is_retired(claim)).cloned().collect();
+    for mut claim in dead {
+        let life = claim.nonce;
+        claim.accuse(cx.now, MemberStatus::Left, Cause::None, LifeId::NONE);
+        if cx.members.contains(life) {
+            // As if it came from the member itself, so that older releases are told too.
+            merge::replace_claim(cx, life, claim);
+        } else {
+            removal::remember(cx, claim, Known::default(), DepartedRole::Reported);
+        }
+    }
 }
 
 /// The dead members in the member table.

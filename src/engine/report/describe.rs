@@ -80,6 +80,7 @@ impl Engine {
             writeln!(page, "  {seed}")?;
         }
         self.hints.describe().map_or(Ok(()), |hints| writeln!(page, "{hints}"))?;
+        self.registry.iter().try_for_each(|registry| registry.describe(cx, now, page))?;
         self.write_observers(page)?;
         self.write_members(page, now)?;
         self.write_accusations(page, now)?;

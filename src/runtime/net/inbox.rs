@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use crate::engine::{Path, Progress, Reached, SendFailure};
+use crate::model::Listing;
 use crate::time::Time;
 
 /// Maximum number of waiting inputs; senders wait beyond it.
@@ -22,6 +23,8 @@ pub(crate) enum Input {
     Progress(Progress),
     /// The look-up of a seed ended. `missing`: why the result lacks hosts of a list.
     Resolved { seed: String, result: Result<Vec<SocketAddr>, String>, missing: Option<String> },
+    /// The lookup of the registry ended.
+    Listed(Result<Listing, String>),
     /// A part of a list of seeds cannot be used.
     SeedWarning(String),
     /// An attempt to connect ended.

@@ -133,6 +133,15 @@ impl Io for Net {
         });
     }
 
+    fn list_registry(&mut self, registry: String) {
+        let finder = self.finder.clone();
+        let inbox = self.inbox.clone();
+        self.tasks.spawn(async move {
+            // An error means that the node has ended.
+            let _ = inbox.send(Input::Listed(finder.list_registry(&registry).await)).await;
+        });
+    }
+
     fn unreached(&mut self, by: SocketAddr) {
         self.pending.push(Input::Unreached(by));
     }

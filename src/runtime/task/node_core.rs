@@ -128,6 +128,10 @@ impl Core {
                     (result, _) => self.engine.handle_resolved(now, &seed, result),
                 }
             }
+            Input::Listed(answer) => {
+                self.note_clocks();
+                self.engine.handle_listing(now, answer);
+            }
             Input::SeedWarning(text) => {
                 store.warn("seed_list", Level::Warn, Status::BadSetting, TARGET, &text);
             }

@@ -339,7 +339,7 @@ impl Store {
         let key = expired.key();
         let is_newest = self.shards.get(key, writer.life.nonce).is_some_and(|e| e.same(expired));
         if is_newest && !self.is_frozen() {
-            if !is_of_service(key) {
+            if !is_of_service(key) && !is_reserved(key) {
                 writer.usage = writer.usage.replace(Some(expired), None);
             }
             let tombstone = Version { type_url: "", expires: Time::NEVER, deleted: true };

@@ -128,7 +128,7 @@ fn vanished_majority_is_reported_and_each_remedy_restores_a_leader() {
         world.run(55 * SECOND);
         let mut texts = taken(&world, &warnings).into_iter().filter_map(|event| event.text);
         let text = texts.rfind(|text| text.contains("no leader")).unwrap();
-        assert!(text.contains("2 of the 3 voters") && text.contains("ban them"), "{text}");
+        assert!(text.contains("2 of the 3 voters") && text.contains("retire"), "{text}");
         assert_eq!(world.nodes[survivor].metric("elections_without_leader"), 1);
         for id in [0, 1].map(|node| world.nodes[node].id.clone()) {
             assert!(text.contains(&format!("{id:?}")), "{text}");

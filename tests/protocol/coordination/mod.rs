@@ -7,6 +7,7 @@ mod handoff;
 mod heartbeat;
 mod leaders;
 mod proofs;
+mod registry;
 mod roster;
 mod shared;
 mod shared_file;

@@ -5,6 +5,7 @@ use std::collections::BinaryHeap;
 use std::net::SocketAddr;
 
 use cluster_gossip::engine::{Progress, Reached, SendFailure};
+use cluster_gossip::model::Listing;
 use cluster_gossip::time::Time;
 
 /// An event at a node or at an address.
@@ -69,6 +70,10 @@ pub enum SimEvent {
         node: usize,
         seed: String,
         result: Result<Vec<SocketAddr>, String>,
+    },
+    Listed {
+        node: usize,
+        answer: Result<Listing, String>,
     },
     Timer {
         node: usize,

@@ -12,6 +12,7 @@ pub mod pool;
 mod process;
 mod proxy;
 mod regions;
+mod registry;
 mod show;
 mod wiretap;
 
@@ -39,6 +40,7 @@ use process::SOCKET_BUFFER;
 pub use process::{Disk, SimNode, Start};
 pub use proxy::{Carries, Proxy};
 pub use regions::Regions;
+pub use registry::{REGISTRY, Registry};
 pub use wiretap::Sent;
 
 use crate::checks::{self, Oracle, Seals};
@@ -106,6 +108,7 @@ pub struct World {
     /// Whether the network carries multicast.
     pub has_multicast: bool,
     pub dns: Dns,
+    pub registry: Registry,
     pub balancers: Balancers,
     pub nodes: Vec<SimNode>,
     /// Contact data of members. All nodes share one copy, as nodes of one process do.
@@ -178,6 +181,7 @@ impl World {
             cuts: Cuts::default(),
             has_multicast: true,
             dns: Dns::default(),
+            registry: Registry::default(),
             balancers: Balancers::default(),
             nodes: Vec::new(),
             contacts: Default::default(),
@@ -270,11 +274,7 @@ impl World {
             }
             self.send((number, port), to, segments, bytes);
         }
-        for seed in out.resolve.drain(..) {
-            let result = self.dns.resolve(&seed);
-            let way = self.dns.delay + Duration::from_micros(self.rng.random_range(300..3000));
-            self.agenda.add(self.now + way, SimEvent::Resolved { node: number, seed, result });
-        }
+        self.look_up(number, &mut out);
         for (to, timeout, greeting) in out.connect.drain(..) {
             self.connect(number, to, timeout, &greeting);
         }
@@ -300,6 +300,27 @@ impl World {
             }
         }
         self.poll_job(number);
+    }
+
+    /// Answers a node's lookups of its seeds and of its registry.
+    fn look_up(&mut self, node: usize, out: &mut Outgoing) {
+        for seed in out.resolve.drain(..) {
+            let result = match seed.as_str() {
+                REGISTRY => self.registered_addresses(node),
+                _ => self.dns.resolve(&seed),
+            };
+            let at = self.lookup_end();
+            self.agenda.add(at, SimEvent::Resolved { node, seed, result });
+        }
+        if std::mem::take(&mut out.lists_registry) {
+            let answer = self.listing(node);
+            let at = self.lookup_end();
+            self.agenda.add(at, SimEvent::Listed { node, answer });
+        }
+    }
+
+    fn lookup_end(&mut self) -> Time {
+        self.now + self.dns.delay + Duration::from_micros(self.rng.random_range(300..3000))
     }
 
     /// Drives the engine after a write of the host, unless its process is stopped or busy.
@@ -690,7 +711,7 @@ impl World {
             SimEvent::Connected { node, .. } | SimEvent::Unreachable { node, .. } => Some(*node),
             SimEvent::Awake { node } | SimEvent::Timer { node } => Some(*node),
             SimEvent::GreetingUnanswered { node, .. } => Some(*node),
-            SimEvent::Beacon { node, .. } => Some(*node),
+            SimEvent::Beacon { node, .. } | SimEvent::Listed { node, .. } => Some(*node),
             SimEvent::GreetingAnswered { node, .. } | SimEvent::Echo { node, .. } => Some(*node),
             SimEvent::Progress { node, other, .. } => {
                 Some(*node).filter(|_| self.nodes[*other].running())
@@ -800,6 +821,7 @@ impl World {
             SimEvent::Echo { to, is_answered, .. } => engine.handle_echo(now, to, is_answered),
             SimEvent::Unreachable { to, .. } => engine.handle_report(now, to, Report::PortClosed),
             SimEvent::Resolved { seed, result, .. } => engine.handle_resolved(now, &seed, result),
+            SimEvent::Listed { answer, .. } => engine.handle_listing(now, answer),
             SimEvent::Timer { .. } => {
                 if node.timer > now {
                     return; // an earlier timer, which was replaced
@@ -882,6 +904,7 @@ struct Outgoing {
     packets: Vec<Packet>,
     is_own: Vec<SocketAddr>,
     resolve: Vec<String>,
+    lists_registry: bool,
     listen: Option<Vec<u16>>,
     beacons: Vec<Vec<u8>>,
     remembered: Vec<Remembered>,
@@ -925,6 +948,9 @@ impl Io for Gather<'_> {
     }
     fn resolve(&mut self, seed: String) {
         self.out.resolve.push(seed);
+    }
+    fn list_registry(&mut self, _: String) {
+        self.out.lists_registry = true;
     }
     fn connect(&mut self, to: SocketAddr, timeout: Duration, greeting: Vec<u8>) {
         self.out.connect.push((to, timeout, greeting));

@@ -130,6 +130,11 @@ impl Election {
             return Ok(Time::NEVER);
         };
         self.voter.field.warn(cx, office.options);
+        if let Some(why) = self.voter.fenced(cx) {
+            office.lose(cx, why);
+            self.voter.withdraw(cx);
+            return Ok(now + round_time(office.options.lease));
+        }
         match office.seat.intent(now) {
             Intent::Lead { .. } => {}
             Intent::Abstain(why) => {
@@ -263,6 +268,8 @@ impl Election {
             format!("member {} is the leader, in term {}", leader.member.label(), leader.term)
         } else if cx.store.state() == NodeState::Banned {
             "it is banned".to_owned()
+        } else if let Some(why) = self.voter.fenced(cx) {
+            why.to_owned()
         } else if let Intent::Abstain(why) = office.seat.intent(cx.clocks.steady) {
             why.to_owned()
         } else if let Some(conflict) = self.voter.field.conflict(office.options) {

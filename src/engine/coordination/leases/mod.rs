@@ -10,6 +10,7 @@
 //! | [`vote`] | Campaigning with a quorum: timers and retries |
 //! | [`voter`] | Sends and handles frames |
 //! | [`peers`] | Which participants have terminated |
+//! | [`fence`] | Keeps a node out that the registry has dropped |
 //! | [`selection`] | The leader's choice of voters |
 //! | [`machine`], [`granter`], [`quorum`] | The safety rules, which are model-checked |
 //!
@@ -17,6 +18,7 @@
 
 mod claim;
 mod election;
+mod fence;
 mod field;
 mod granter;
 mod machine;
@@ -101,6 +103,23 @@ impl Leases {
     /// This node's voter configuration in an election.
     pub(crate) fn voters(&self, name: &str) -> Option<&Voters> {
         Some(self.all.get(name)?.voter.machine.voters())
+    }
+
+    /// The voters of all elections.
+    pub(crate) fn all_voters(&self) -> impl Iterator<Item = LifeId> {
+        self.all.values().flat_map(|election| election.voter.machine.voters().iter())
+    }
+
+    /// Counts the unreachable participants with these IDs as terminated.
+    pub(crate) fn on_members_retired(&mut self, cx: &Context, ids: &[String]) {
+        for election in self.all.values_mut() {
+            let peers = &mut election.voter.peers;
+            let known = peers.iter().filter_map(|(_, peer)| peer.identity.as_ref());
+            let retired = known.filter(|known| ids.iter().any(|id| id == known.id.as_str()));
+            for address in retired.map(|known| known.address).collect::<Vec<_>>() {
+                peers.on_refused(cx, address);
+            }
+        }
     }
 
     /// Stands as a candidate.

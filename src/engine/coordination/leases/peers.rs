@@ -100,6 +100,11 @@ impl Peer {
             (Liveness::Unreachable(since), _) if !timeout.is_zero() && since + timeout <= now => {
                 Liveness::Terminated(since + self.lease)
             }
+            (Liveness::Unreachable(since), _)
+                if cx.members.registry.has_ended(life, self.lease) =>
+            {
+                Liveness::Terminated(since + self.lease)
+            }
             (Liveness::Unreachable(since), _) => Liveness::Unreachable(since),
             _ => Liveness::Unreachable(now),
         };

@@ -70,9 +70,18 @@ impl Vote {
         self.joined_at + voter.peers.lease_max()
     }
 
+    /// Whether the registry suggests that this election already runs behind a partition.
+    fn awaits_registry(&self, cx: &Context, voter: &Voter) -> bool {
+        let timeout = cx.settings.voter_timeout;
+        !cx.members.registry.may_bootstrap(cx.now, voter.peers.lease_max())
+            && (timeout.is_zero() || cx.clocks.steady < self.joined_at + timeout)
+    }
+
     fn evidence(&self, cx: &Context, voter: &Voter) -> Evidence {
         let now = cx.clocks.steady;
-        voter.peers.evidence(now, self.bootstrap_at(voter) <= now)
+        voter
+            .peers
+            .evidence(now, self.bootstrap_at(voter) <= now && !self.awaits_registry(cx, voter))
     }
 
     /// Takes all steps that are possible now. Returns the time of the next one.
@@ -294,15 +303,24 @@ impl Vote {
             })
             .collect();
         if !unreachable.is_empty() && self.electable_since.is_none() {
+            let registry = match &cx.members.registry.obstacle {
+                Some(obstacle) => obstacle,
+                None if cx.settings.has_registry() => "the registry has not released them yet",
+                None => "set registry or voter_timeout to recover automatically",
+            };
             format!(
-                "{} of the {} voters cannot be reached ({}); if they are gone for good, ban them, \
-                 set voter_timeout, or stop all candidate processes and start them again",
+                "{} of the {} voters cannot be reached ({}); if they are gone for good, pass their \
+                 IDs to `cluster-gossip retire`; {registry}",
                 unreachable.len(),
                 voters.iter().count(),
                 unreachable.join(", ")
             )
         } else if voters.is_empty() && cx.clocks.steady < self.bootstrap_at(voter) {
             format!("a new election must wait for one lease period, {:?}", voter.peers.lease_max())
+        } else if voters.is_empty() && self.awaits_registry(cx, voter) {
+            let obstacle = cx.members.registry.obstacle.as_deref();
+            let why = obstacle.unwrap_or("the registry has not confirmed that yet");
+            format!("a new election must reach most listed members; {why}")
         } else {
             "it is waiting for votes, or for another lease to expire".to_owned()
         }

@@ -3,6 +3,7 @@
 
 use std::time::Duration;
 
+use super::fence::Fence;
 use super::field::Field;
 use super::granter::Request;
 use super::machine::{Machine, Response, State};
@@ -24,6 +25,7 @@ pub(super) struct Voter {
     pub field: Field,
     pub peers: Peers,
     pub selection: Selection,
+    fence: Fence,
     /// The options of this node's last request. A release must repeat them.
     requested: LeaderOptions,
     /// The last candidate that has released a round, and that round.
@@ -50,6 +52,7 @@ impl Voter {
             field: Field::new(name),
             peers: Peers::default(),
             selection: Selection::default(),
+            fence: Fence::new(cx),
             requested: LeaderOptions::new(),
             last_release: None,
         }
@@ -67,6 +70,11 @@ impl Voter {
         for other in &self.field.others {
             self.machine.granter.note_term(other.term, other.life());
         }
+    }
+
+    /// Why the registry keeps this node from leading and granting, if it does.
+    pub(super) fn fenced(&self, cx: &Context) -> Option<&'static str> {
+        self.fence.reason(cx, &self.peers)
     }
 
     /// The current and former candidates that are present.
@@ -148,7 +156,10 @@ impl Voter {
         self.peers.merge(now, update);
         match update.step {
             VotersStep::Query => self.send_voters(cx, vec![from], VotersStep::Reply),
-            VotersStep::Reply => self.selection.on_answer(now, from, update.voters.version),
+            VotersStep::Reply => {
+                self.selection.on_answer(now, from, update.voters.version);
+                self.fence.on_reply(from);
+            }
             VotersStep::Retire => {
                 self.peers.on_retired(from);
                 self.machine.granter.on_release(now, from, u64::MAX);
@@ -192,6 +203,9 @@ impl Voter {
     }
 
     fn answer(&mut self, cx: &mut Context, request: Request) {
+        if self.fenced(cx).is_some() {
+            return;
+        }
         let Request { from, round, term, .. } = request;
         let Some(response) = self.machine.on_request(cx.clocks.steady, request) else { return };
         self.log(cx, || {
@@ -219,6 +233,8 @@ impl Voter {
         if matches!(self.machine.state(), State::Deposed { until } if *until <= now) {
             self.release(cx);
         }
+        let unconfirmed = self.fence.step(cx, &self.peers);
+        self.send_voters(cx, unconfirmed, VotersStep::Query);
         if let Some(request) = self.machine.granter.take_due(now) {
             self.answer(cx, request);
         }
@@ -226,7 +242,7 @@ impl Voter {
 
     /// When [`Voter::on_timeout`] is due.
     pub(super) fn next_timeout(&self) -> Time {
-        let due = self.machine.granter.due().unwrap_or(Time::NEVER);
+        let due = self.machine.granter.due().unwrap_or(Time::NEVER).min(self.fence.next_timeout());
         match self.machine.state() {
             State::Deposed { until } => due.min(*until),
             _ => due,

@@ -112,6 +112,16 @@ impl Node {
         self.open_shared()?.with_engine(|engine, now| engine.forget(now, member))?
     }
 
+    /// Makes all members count these dead members as having left. Returns a sequence number for
+    /// [`Node::wait_held`]. For `cluster-gossip retire`.
+    ///
+    /// # Errors
+    /// `InvalidArgument`: not a member ID, or the member is present. All errors of [`Node::set`].
+    #[doc(hidden)]
+    pub fn retire(&self, members: &[String]) -> Result<u64> {
+        self.open_shared()?.with_engine(|engine, now| engine.retire(now, members))?
+    }
+
     /// Publishes a number that all members can read in the heartbeat of this node (key
     /// `cluster:heartbeat`, message `cluster.MemberHeartbeat`). `None` removes it. Sent at most
     /// once in the setting `heartbeat_interval`.

@@ -1,7 +1,7 @@
-//! Sends one question for SRV records to a name server, over UDP and then TCP. Blocks.
+//! Sends one question to a name server, over UDP and then TCP. Blocks.
 //!
-//! The system's resolver has no portable call for such records. `simple-dns` reads and writes the
-//! messages.
+//! The system's resolver has no portable call for SRV records or TTLs. `simple-dns` reads and
+//! writes the messages.
 
 use std::io::{self, ErrorKind, Read, Write};
 use std::net::{SocketAddr, TcpStream, UdpSocket};
@@ -16,29 +16,31 @@ use crate::runtime::host::{clock, fork};
 /// The UDP response size in bytes that EDNS advertises. Without EDNS, Consul returns 3 records.
 const EDNS_SIZE: u16 = 4096;
 
-/// A question for the SRV records of a name.
+/// A question for the records of a name that have one type.
 pub(super) struct Query<'a> {
     id: u16,
     name: &'a Name<'a>,
+    kind: TYPE,
     has_edns: bool,
     bytes: Vec<u8>,
 }
 
 impl<'a> Query<'a> {
     /// A question with a random id.
-    pub(super) fn new(name: &'a Name<'a>, has_edns: bool) -> io::Result<Query<'a>> {
+    pub(super) fn new(name: &'a Name<'a>, kind: TYPE, has_edns: bool) -> io::Result<Query<'a>> {
         let id = clock::random_u64().map_err(io::Error::other)? as u16;
         let mut packet = Packet::new_query(id);
         packet.set_flags(PacketFlag::RECURSION_DESIRED);
-        packet.questions.push(Question::new(
-            name.clone(),
-            TYPE::SRV.into(),
-            CLASS::IN.into(),
-            false,
-        ));
+        packet.questions.push(Question::new(name.clone(), kind.into(), CLASS::IN.into(), false));
         *packet.opt_mut() =
             has_edns.then(|| OPT { opt_codes: Vec::new(), udp_packet_size: EDNS_SIZE, version: 0 });
-        Ok(Query { id, name, has_edns, bytes: packet.build_bytes_vec().map_err(io::Error::other)? })
+        Ok(Query {
+            id,
+            name,
+            kind,
+            has_edns,
+            bytes: packet.build_bytes_vec().map_err(io::Error::other)?,
+        })
     }
 
     /// The answer of `server`, which `Packet::parse` reads. `timeout` is for each protocol.
@@ -55,7 +57,7 @@ impl<'a> Query<'a> {
         // These are the responses of a server that does not know EDNS (RFC 6891, section 7).
         let code = header_buffer::rcode(&answer);
         if self.has_edns && matches!(code, Ok(RCODE::FormatError | RCODE::NotImplemented)) {
-            return Query::new(self.name, false)?.send(server, timeout, is_tcp_only);
+            return Query::new(self.name, self.kind, false)?.send(server, timeout, is_tcp_only);
         }
         Ok(answer)
     }
@@ -69,7 +71,10 @@ impl<'a> Query<'a> {
             // Some seeds are better than none.
             let has_some = Packet::parse(&answer).is_ok_and(|p| !p.answers.is_empty());
             if has_some && self.is_answer(&answer) {
-                return Ok(answer);
+                // A registry must know that records may be missing.
+                let mut packet = Packet::parse(&answer).map_err(io::Error::other)?;
+                packet.set_flags(PacketFlag::TRUNCATION);
+                return packet.build_bytes_vec().map_err(io::Error::other);
             }
             Err(io::Error::other(format!("its response is too large for UDP, and TCP failed: {e}")))
         })
@@ -114,7 +119,7 @@ impl<'a> Query<'a> {
     fn is_answer(&self, bytes: &[u8]) -> bool {
         let Ok(packet) = Packet::parse(bytes) else { return false };
         let is_asked = match &packet.questions[..] {
-            [one] => is_same(&one.qname, self.name) && one.qtype == QTYPE::TYPE(TYPE::SRV),
+            [one] => is_same(&one.qname, self.name) && one.qtype == QTYPE::TYPE(self.kind),
             // Some servers refuse without repeating the question.
             [] => !matches!(packet.rcode(), RCODE::NoError | RCODE::NameError),
             _ => false,

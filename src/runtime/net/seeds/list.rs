@@ -1,6 +1,7 @@
 //! The hosts that one seed stands for.
 
 use std::net::IpAddr;
+use std::time::Duration;
 
 use crate::config::address::{Host, HostPort};
 use crate::config::ports::Ports;
@@ -11,6 +12,8 @@ use crate::error::shown;
 pub(super) struct List {
     pub hosts: Vec<Listed>,
     pub faults: Faults,
+    /// The highest TTL of the DNS records, if it is known.
+    pub ttl: Option<Duration>,
 }
 
 /// A host in a list.
@@ -31,7 +34,7 @@ pub(super) struct Faults {
 impl List {
     /// A list of one host.
     pub(super) fn of(host: HostPort) -> List {
-        List { hosts: vec![Listed { host, ips: Vec::new() }], faults: Faults::default() }
+        List { hosts: vec![Listed { host, ips: Vec::new() }], ..List::default() }
     }
 
     /// Adds the target of an SRV record, given without its final dot.

@@ -11,6 +11,7 @@ mod dns;
 mod file;
 mod list;
 mod names;
+mod registry;
 #[cfg(not(windows))]
 mod srv;
 #[cfg(windows)]

@@ -99,6 +99,7 @@ impl Io for Output<'_> {
     fn connect(&mut self, to: SocketAddr, _: Duration, greeting: Vec<u8>) {
         self.greetings.push((to, greeting));
     }
+    fn list_registry(&mut self, _: String) {}
     fn unreached(&mut self, _: SocketAddr) {}
     fn datagram_from_other_port(&mut self, _: SocketAddr, _: &[u8]) {}
     fn is_own(&mut self, _: SocketAddr) {}

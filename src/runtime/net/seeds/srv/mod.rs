@@ -1,18 +1,18 @@
-//! Looks up SRV records as `/etc/resolv.conf` says: `dnssrv+NAME`. Blocks.
+//! Looks up SRV records, and the addresses of a registry, as `/etc/resolv.conf` says. Blocks.
 
 use std::io;
 use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
 use resolv_conf::ScopedIp;
-use simple_dns::rdata::{RData, SRV};
-use simple_dns::{Name, Packet, PacketFlag, RCODE, header_buffer};
+use simple_dns::rdata::RData;
+use simple_dns::{Name, Packet, PacketFlag, RCODE, ResourceRecord, TYPE, header_buffer};
 
-use crate::config::address::Host;
+use crate::config::address::{Host, HostPort};
 use crate::runtime::host::blocking::Outcome;
 use crate::runtime::net::resolve::address_of;
 use crate::runtime::net::seeds::dns::{Query, is_same};
-use crate::runtime::net::seeds::list::List;
+use crate::runtime::net::seeds::list::{List, Listed};
 
 const RESOLV_CONF: &str = "/etc/resolv.conf";
 const DNS_PORT: u16 = 53;
@@ -30,6 +30,8 @@ struct Resolver {
     /// The last one that has answered comes first.
     servers: Vec<SocketAddr>,
     config: resolv_conf::Config,
+    /// The types of the records that are wanted.
+    kinds: &'static [TYPE],
 }
 
 /// Why it is unknown whether a name has records.
@@ -47,13 +49,22 @@ impl From<String> for Failure {
 
 /// The targets of the SRV records of `name`. The error is a clause.
 pub(super) fn look_up(name: &str) -> Outcome<List> {
+    system_resolver()?.search(name)
+}
+
+/// The IP addresses of `name`.
+pub(super) fn look_up_addresses(name: &str) -> Outcome<List> {
+    Resolver { kinds: &[TYPE::A, TYPE::AAAA], ..system_resolver()? }.search(name)
+}
+
+fn system_resolver() -> Outcome<Resolver> {
     let text = match std::fs::read(RESOLV_CONF) {
         Ok(text) => text,
         // Then the name server is on this host.
         Err(e) if e.kind() == io::ErrorKind::NotFound => Vec::new(),
         Err(e) => return Err(format!("cannot read {RESOLV_CONF}: {e}")),
     };
-    Resolver::new(&text).search(name)
+    Ok(Resolver::new(&text))
 }
 
 impl Resolver {
@@ -69,7 +80,7 @@ impl Resolver {
             Some(address)
         };
         let servers = config.get_nameservers_or_local().into_iter().filter_map(address).collect();
-        Resolver { servers, config }
+        Resolver { servers, config, kinds: &[TYPE::SRV] }
     }
 
     /// The full names that `name` may stand for, in the order of the search.
@@ -100,7 +111,7 @@ impl Resolver {
             }
             // With a domain, the name may be too long to exist.
             let Ok(full) = Name::new(&full) else { continue };
-            match self.targets(full.into_owned()) {
+            match self.targets(&full.into_owned()) {
                 Ok(Some(list)) => return Ok(list),
                 Ok(None) => {}
                 Err(Failure { why, is_server_failure }) => {
@@ -113,10 +124,23 @@ impl Resolver {
     }
 
     /// The targets of a full name; `None` if it has no records.
-    fn targets(&mut self, mut name: Name<'static>) -> Result<Option<List>, Failure> {
+    fn targets(&mut self, name: &Name<'static>) -> Result<Option<List>, Failure> {
+        let mut list = List::default();
+        for &kind in self.kinds {
+            self.add_targets(name.clone(), kind, &mut list)?;
+        }
+        Ok(Some(list).filter(|list| *list != List::default()))
+    }
+
+    fn add_targets(
+        &mut self,
+        mut name: Name<'static>,
+        kind: TYPE,
+        list: &mut List,
+    ) -> Result<(), Failure> {
         let mut aliases = 0;
         loop {
-            let answer = self.answer(&name)?;
+            let answer = self.answer(&name, kind)?;
             let packet = Packet::parse(&answer).map_err(|e| e.to_string())?;
             let before = aliases;
             while let Some(next) = alias(&packet, &name) {
@@ -126,21 +150,20 @@ impl Resolver {
                 }
             }
             let of_name = packet.answers.iter().filter(|record| is_same(&record.name, &name));
-            let records: Vec<&SRV<'_>> = of_name
-                .filter_map(|r| if let RData::SRV(srv) = &r.rdata { Some(srv) } else { None })
-                .collect();
+            let records: Vec<_> = of_name.filter(|r| r.rdata.type_code() == kind).collect();
             if !records.is_empty() {
-                return Ok(Some(list(&packet, records)));
+                add_records(list, &packet, &records);
+                return Ok(());
             }
             // A server need not add the records of the name to which an alias leads.
             if aliases == before || packet.rcode() == RCODE::NameError {
-                return Ok(None);
+                return Ok(());
             }
         }
     }
 
     /// The answer of the first server that knows whether the name has records.
-    fn answer(&mut self, name: &Name<'_>) -> Result<Vec<u8>, Failure> {
+    fn answer(&mut self, name: &Name<'_>, kind: TYPE) -> Result<Vec<u8>, Failure> {
         let timeout = Duration::from_secs(self.config.timeout.clamp(1, TIMEOUT_MAX).into());
         let attempts = self.config.attempts.clamp(1, ATTEMPTS_MAX);
         let (mut failures, mut is_server_failure) = (Vec::new(), true);
@@ -148,7 +171,7 @@ impl Resolver {
             failures.clear();
             for (i, &server) in self.servers.iter().enumerate() {
                 // Some firewalls drop EDNS queries or fragmented responses, so retries omit EDNS.
-                let query = Query::new(name, attempt == 0).map_err(|e| e.to_string())?;
+                let query = Query::new(name, kind, attempt == 0).map_err(|e| e.to_string())?;
                 let answer = query.send(server, timeout, self.config.use_vc);
                 let code = answer.as_ref().ok().and_then(|bytes| header_buffer::rcode(bytes).ok());
                 is_server_failure &= code == Some(RCODE::ServerFailure);
@@ -192,23 +215,31 @@ fn alias(packet: &Packet<'_>, name: &Name<'_>) -> Option<Name<'static>> {
     })
 }
 
-/// The targets of all records. Any member is a good seed, so priority and weight do not count.
-fn list(packet: &Packet<'_>, records: Vec<&SRV<'_>>) -> List {
-    let mut list = List::default();
+/// Adds the hosts of all records. Any member is a good seed, so priority and weight do not count.
+fn add_records(list: &mut List, packet: &Packet<'_>, records: &[&ResourceRecord<'_>]) {
     if packet.has_flags(PacketFlag::TRUNCATION) {
         list.faults.add("some records do not fit in a datagram, and TCP to port 53 failed".into());
     }
     for record in records {
-        let of_target =
-            packet.additional_records.iter().filter(|r| is_same(&r.name, &record.target));
-        let ips = of_target.filter_map(|record| match &record.rdata {
-            RData::A(a) => Some(IpAddr::V4(a.address.into())),
-            RData::AAAA(a) => Some(IpAddr::V6(a.address.into())),
-            _ => None,
-        });
-        list.add_srv_target(&record.target.to_string(), record.port, ips.collect());
+        list.ttl = list.ttl.max(Some(Duration::from_secs(record.ttl.into())));
+        if let RData::SRV(srv) = &record.rdata {
+            let of_target =
+                packet.additional_records.iter().filter(|r| is_same(&r.name, &srv.target));
+            let ips = of_target.filter_map(ip_of).collect();
+            list.add_srv_target(&srv.target.to_string(), srv.port, ips);
+        } else if let Some(ip) = ip_of(record) {
+            let host = HostPort { host: Host::Ip(ip), ports: None };
+            list.hosts.push(Listed { host, ips: Vec::new() });
+        }
     }
-    list
+}
+
+fn ip_of(record: &ResourceRecord<'_>) -> Option<IpAddr> {
+    match &record.rdata {
+        RData::A(a) => Some(IpAddr::V4(a.address.into())),
+        RData::AAAA(a) => Some(IpAddr::V6(a.address.into())),
+        _ => None,
+    }
 }
 
 #[cfg(test)]

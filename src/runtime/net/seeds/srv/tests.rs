@@ -3,7 +3,7 @@
 use std::io::{Read, Write};
 use std::net::{TcpListener, UdpSocket};
 
-use simple_dns::rdata::CNAME;
+use simple_dns::rdata::{CNAME, SRV};
 use simple_dns::{CLASS, PacketFlag, ResourceRecord};
 
 use super::*;
@@ -36,6 +36,10 @@ fn reply(query: &[u8]) -> Packet<'_> {
             packet.additional_records.push(record("A.test", a));
         }
         "many.test" => packet.answers = (1..=200).map(|i| srv(&asked, "a.test", i)).collect(),
+        "pods.test" => {
+            let pod = |n| record(&asked, RData::A(std::net::Ipv4Addr::new(127, 0, 0, n).into()));
+            packet.answers = (1..=20).map(pod).collect();
+        }
         "alias.test" => packet.answers.push(alias("few.shop.test")),
         "circle.test" => packet.answers.push(alias("circle.test")),
         "few.broken.test" => *packet.rcode_mut() = RCODE::ServerFailure,
@@ -192,4 +196,15 @@ fn server_without_recursion_is_skipped() {
         true
     });
     assert!(resolver(&[referring, server(true)]).search("few.shop.test.").is_ok());
+}
+
+#[test]
+fn address_lookup_reports_the_ttl_and_a_truncation() {
+    for has_tcp in [true, false] {
+        let kinds = &[TYPE::A, TYPE::AAAA];
+        let list = Resolver { kinds, ..resolver(&[server(has_tcp)]) }.search("pods.test.").unwrap();
+        assert_eq!(list.ttl, Some(Duration::from_secs(5)));
+        assert_eq!(list.hosts.len() == 20, has_tcp);
+        assert_eq!(list.faults.text().is_none(), has_tcp);
+    }
 }

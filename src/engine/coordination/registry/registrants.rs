@@ -1,0 +1,173 @@
+//! Tracks the other members that obey this node's registry, and for how long it has dropped them.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use super::statement;
+use crate::engine::context::Context;
+use crate::model::{LifeId, Listing, MemberStatus};
+use crate::time::Time;
+
+/// Maximum number of witnesses that are remembered. A single witness ends the trust.
+const WITNESSES_MAX: usize = 64;
+
+#[derive(Clone, Copy, Debug)]
+enum Presence {
+    NeverListed,
+    Listed,
+    Absent {
+        /// The length of the absence, without the time in which lookups proved nothing.
+        proven: Duration,
+        counted_until: Time,
+        /// Since when the member has been both absent and alive.
+        alive_since: Option<Time>,
+    },
+}
+
+#[derive(Debug)]
+struct Registrant {
+    address: SocketAddr,
+    /// How often it has been listed again after a drop.
+    returns: u64,
+    presence: Presence,
+}
+
+impl Registrant {
+    fn was_listed(&self) -> bool {
+        !matches!(self.presence, Presence::NeverListed)
+    }
+}
+
+fn is_alive(cx: &Context, life: LifeId) -> bool {
+    cx.members.claim(life).is_some_and(|claim| claim.status == MemberStatus::Alive)
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Registrants {
+    all: BTreeMap<LifeId, Registrant>,
+    /// The members that kept running after the registry dropped them, with their labels. They show
+    /// that it filters by health, so it may also drop the other side of a partition.
+    witnesses: BTreeMap<LifeId, String>,
+}
+
+impl Registrants {
+    /// Follows the member table and the statements.
+    pub(super) fn refresh(&mut self, cx: &Context, name: &str, voters: &BTreeSet<LifeId>) {
+        for (life, member) in cx.members.others() {
+            let Some(returns) = statement::returns(cx, life, name) else { continue };
+            let address = member.claim.address;
+            let new = || Registrant { address, returns, presence: Presence::NeverListed };
+            let known = self.all.entry(life).or_insert_with(new);
+            if known.address != address {
+                *known = new();
+            }
+            // It votes again, although this node's cache may not show yet that it is listed.
+            if std::mem::replace(&mut known.returns, returns) != returns && known.was_listed() {
+                known.presence = Presence::Listed;
+            }
+        }
+        self.inherit(cx, name, voters);
+        self.all.retain(|life, _| voters.contains(life) || cx.members.claim(*life).is_some());
+        // A pod that is force-deleted runs until its kubelet stops it, which is no lasting fault.
+        self.witnesses.retain(|life, _| {
+            cx.members.claim(*life).is_none_or(|of| of.status.is_present() || of.is_cut_off())
+        });
+    }
+
+    /// Learns which departed voters were listed. Suppose that A and B are lost, D replaces A, and C
+    /// is lost before it can lead. D has never met A or B, and would wait for them for ever.
+    fn inherit(&mut self, cx: &Context, name: &str, voters: &BTreeSet<LifeId>) {
+        let is_unknown = |life: &LifeId| {
+            !self.all.get(life).is_some_and(Registrant::was_listed) && !is_alive(cx, *life)
+        };
+        let unknown: BTreeSet<LifeId> = voters.iter().copied().filter(is_unknown).collect();
+        if unknown.is_empty() {
+            return;
+        }
+        // In another namespace or data center, the same name is another registry.
+        let authors = self.all.iter().filter(|(_, author)| author.was_listed());
+        let vouched = authors.flat_map(|(life, _)| statement::voters(cx, *life, name));
+        for (life, address) in vouched.collect::<Vec<_>>() {
+            let has_moved = cx.members.claim(life).is_some_and(|claim| claim.address != address);
+            if unknown.contains(&life) && !has_moved {
+                self.all
+                    .insert(life, Registrant { address, returns: 0, presence: Presence::Listed });
+            }
+        }
+    }
+
+    /// The listed voters that this node tells newcomers about. Only voters name the live voters, so
+    /// that a voter change does not make every candidate of a large election write.
+    pub(super) fn to_vouch_for(
+        &self,
+        cx: &Context,
+        voters: &BTreeSet<LifeId>,
+    ) -> BTreeMap<LifeId, SocketAddr> {
+        let named = voters.iter().filter(|of| voters.contains(&cx.me()) || !is_alive(cx, **of));
+        let listed = |life| self.all.get(life).filter(|known| known.was_listed());
+        named.filter_map(|life| Some((*life, listed(life)?.address))).collect()
+    }
+
+    /// Handles an answer that lists this node. Its lookup began at `asked_at`.
+    pub(super) fn on_answer(
+        &mut self,
+        cx: &Context,
+        listing: &Listing,
+        asked_at: Time,
+        lag: Duration,
+    ) {
+        for (&life, known) in &mut self.all {
+            let alive_now = is_alive(cx, life).then_some(cx.now);
+            known.presence = match known.presence {
+                _ if listing.contains(known.address) => Presence::Listed,
+                Presence::NeverListed => Presence::NeverListed,
+                Presence::Listed => Presence::Absent {
+                    proven: Duration::ZERO,
+                    counted_until: cx.now,
+                    alive_since: alive_now,
+                },
+                Presence::Absent { proven, counted_until, alive_since } => Presence::Absent {
+                    proven: proven + asked_at.since(counted_until),
+                    counted_until: asked_at,
+                    alive_since: alive_now.and(alive_since.or(alive_now)),
+                },
+            };
+            // The status alone proves nothing, because a lost host stays alive until it is probed.
+            if let Presence::Absent { alive_since: Some(since), .. } = known.presence
+                && let Some(member) = cx.members.get(life)
+                && since + lag < member.peer.contact().heard.min(asked_at)
+                && self.witnesses.len() < WITNESSES_MAX
+            {
+                self.witnesses.insert(life, member.claim.label());
+            }
+        }
+    }
+
+    /// Handles a lookup that has failed, or whose answer lacks this node.
+    pub(super) fn on_inconclusive(&mut self, now: Time) {
+        for known in self.all.values_mut() {
+            if let Presence::Absent { counted_until, .. } = &mut known.presence {
+                *counted_until = now;
+            }
+        }
+    }
+
+    /// A member that shows that the registry cannot be trusted.
+    pub(super) fn witness(&self) -> Option<&String> {
+        self.witnesses.values().next()
+    }
+
+    /// The absent voters, and for how long each must have known of its absence.
+    pub(super) fn unlisted(
+        &self,
+        voters: &BTreeSet<LifeId>,
+        lag: Duration,
+    ) -> BTreeMap<LifeId, Duration> {
+        let absence = |life: &LifeId| match self.all.get(life)?.presence {
+            Presence::Absent { proven, .. } => Some((*life, proven.saturating_sub(lag))),
+            _ => None,
+        };
+        voters.iter().filter(|_| self.witnesses.is_empty()).filter_map(absence).collect()
+    }
+}

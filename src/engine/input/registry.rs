@@ -1,0 +1,35 @@
+//! Passes the answers of the registry to its module, and connects that module to the elections.
+
+use crate::engine::Engine;
+use crate::engine::coordination::registry::Demand;
+use crate::model::Listing;
+use crate::store::news::News;
+use crate::time::Time;
+
+impl Engine {
+    /// Handles the complete answer of the registry, or why there is none.
+    pub fn handle_listing(&mut self, now: Time, answer: Result<Listing, String>) {
+        self.begin(now);
+        let demand = self.registry_demand();
+        if let Some(registry) = &mut self.registry {
+            registry.on_answer(&mut self.cx, answer, &demand);
+            self.leases.on_news(&mut self.cx, News::VIEW);
+        }
+        self.finish();
+    }
+
+    pub(super) fn on_registry_timeout(&mut self) {
+        let demand = self.registry_demand();
+        if let Some(registry) = &mut self.registry {
+            registry.on_timeout(&mut self.cx, &demand);
+        }
+    }
+
+    fn registry_demand(&self) -> Demand {
+        Demand {
+            has_campaigned: self.leases.is_active(),
+            lacks_leader: self.leases.count_vacant(&self.cx) > 0,
+            voters: self.leases.all_voters().collect(),
+        }
+    }
+}

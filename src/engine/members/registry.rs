@@ -1,0 +1,55 @@
+//! What elections need to know of the registry. Only `coordination/registry` writes it.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use crate::model::LifeId;
+use crate::time::Time;
+
+/// The conclusions from the registry's answers. The default applies without a registry.
+#[derive(Debug, Default)]
+pub(crate) struct Findings {
+    /// The voters that the registry has dropped, and for how long each must have known that.
+    pub unlisted: BTreeMap<LifeId, Duration>,
+    /// For how long no listed member can have been hidden from this node. `None` if one may be
+    /// hidden now, or if the last lookup proves nothing.
+    pub all_reached_for: Option<Duration>,
+    /// Until when this node reached no majority of the listed members. `NEVER` while that lasts.
+    pub minority_until: Option<Time>,
+    /// The registry has listed this node, and no longer does.
+    pub is_dropped: bool,
+    /// How often the registry has dropped this node.
+    pub drops: u64,
+    /// When the others would expect this node to know of a drop. It passes only in a process pause.
+    pub review_by: Option<Time>,
+    /// Why the registry cannot release a lost voter now, for the `no_leader` warning.
+    pub obstacle: Option<String>,
+}
+
+impl Findings {
+    /// How often the registry has listed this node again after a drop.
+    pub(crate) fn returns(&self) -> u64 {
+        self.drops - u64::from(self.is_dropped)
+    }
+
+    /// Whether a dead voter with this lease counts as terminated.
+    pub(crate) fn has_ended(&self, life: LifeId, lease: Duration) -> bool {
+        self.unlisted.get(&life).is_some_and(|time| *time >= lease) && self.has_reached_all(lease)
+    }
+
+    /// Whether this node has been in touch with everything that is listed for a lease.
+    pub(crate) fn has_reached_all(&self, lease: Duration) -> bool {
+        self.all_reached_for.is_some_and(|time| time >= lease)
+    }
+
+    /// Whether this node may start an election of which it knows no voters. A pod that starts
+    /// behind a partition knows none either, but it sees that most listed members are out of reach.
+    pub(crate) fn may_bootstrap(&self, now: Time, lease: Duration) -> bool {
+        self.minority_until.is_none_or(|until| until + lease <= now)
+    }
+
+    /// Whether this node was paused for so long that the others may count it as terminated.
+    pub(crate) fn is_outdated(&self, now: Time, lease: Duration) -> bool {
+        self.review_by.is_some_and(|deadline| deadline + lease < now)
+    }
+}

@@ -1,0 +1,278 @@
+//! Elections after the loss of hosts: with a registry, and with `retire`. The world checks after
+//! each step that no two leases overlap, and allows no exception here.
+
+use std::time::Duration;
+
+use cluster_gossip::LeaderOptions;
+use cluster_gossip::model::MemberStatus;
+use cluster_gossip::model::event::kind;
+use cluster_gossip::time::Time;
+use gossip_sim::run::{MS, SECOND, must, seeds};
+use gossip_sim::world::{Network, REGISTRY, World};
+
+use super::leaders::{NAME, check, elected, succession, the_leader};
+use crate::helpers::{listen, taken};
+
+const LEASE: Duration = Duration::from_secs(3);
+
+/// Longer than any recovery.
+const LONG: Duration = Duration::from_secs(40);
+
+fn options() -> LeaderOptions {
+    LeaderOptions::new().auto_quorum().lease(LEASE)
+}
+
+fn start_with(world: &mut World, registry: &str) -> usize {
+    let id = format!("p{}", world.nodes.len());
+    let node = world.start(&id, &world.members(), |s| s.registry = registry.to_owned());
+    world.stand(node, NAME, options()).unwrap();
+    node
+}
+
+fn start(world: &mut World) -> usize {
+    start_with(world, REGISTRY)
+}
+
+/// A cluster in which node 0 leads.
+fn deployment(seed: u64, replicas: usize) -> World {
+    println!("seed {seed}");
+    let mut world = World::new(seed, Network::default());
+    start(&mut world);
+    succession(seed, &mut world, usize::MAX);
+    (1..replicas).for_each(|_| _ = start(&mut world));
+    world.run(10 * SECOND);
+    assert_eq!(the_leader(seed, &world), 0);
+    world
+}
+
+fn omit(world: &mut World, node: usize) {
+    world.registry.omitted.insert(node, world.now..Time::NEVER);
+}
+
+fn list_again(world: &mut World, node: usize) {
+    world.registry.omitted.get_mut(&node).unwrap().end = world.now;
+}
+
+fn assert_nobody_leads(seed: u64, world: &mut World) {
+    world.run(LONG);
+    must(seed, check(world));
+    assert!(world.leaders(NAME).is_empty());
+}
+
+#[test]
+fn any_set_of_lost_hosts_gives_a_leader_in_time() {
+    let cases = [(2, 0b01), (2, 0b10), (3, 0b011), (3, 0b110), (8, 0x0f), (8, 0x7f), (8, 0xfe)];
+    for (seed, case) in seeds(14).into_iter().zip(cases.into_iter().cycle()) {
+        let (replicas, lost) = case;
+        let mut world = deployment(seed, replicas);
+        world.registry.failed = 0.0;
+        world.registry.empty = 0.0;
+        (0..replicas).filter(|node| lost >> node & 1 == 1).for_each(|node| world.lose_host(node));
+        world.run(world.registry.removal_delay + world.registry.ttl);
+        let bound = 2 * LEASE + SECOND + world.registry.ttl;
+        assert!(succession(seed, &mut world, usize::MAX) <= bound);
+    }
+}
+
+#[test]
+fn failed_and_empty_answers_prove_nothing() {
+    for (seed, fails) in seeds(2).into_iter().zip([true, false]) {
+        let mut world = deployment(seed, 2);
+        let warnings = listen(&world, 1, kind::WARNING);
+        world.dns.down = fails;
+        world.registry.empty = 1.0;
+        world.run(LONG);
+        assert_eq!(world.sum("terms_begun"), 1);
+        assert_eq!(the_leader(seed, &world), 0);
+        world.lose_host(0);
+        assert_nobody_leads(seed, &mut world);
+        let mut texts = taken(&world, &warnings).into_iter().filter_map(|event| event.text);
+        assert!(texts.any(|text| text.contains("no complete answer")));
+        world.dns.down = false;
+        world.registry.empty = 0.3;
+        succession(seed, &mut world, 0);
+    }
+}
+
+#[test]
+fn rollout_behind_a_partition_gives_no_second_leader() {
+    for seed in seeds(3) {
+        let mut world = deployment(seed, 3);
+        world.partition(&[2]);
+        for old in [0, 1] {
+            world.cuts.put(world.nodes.len(), world.cuts.side(old));
+            start(&mut world);
+            world.run(10 * SECOND);
+            world.leave(old);
+        }
+        world.run(LONG);
+        assert_ne!(the_leader(seed, &world), 2);
+        let why = world.nodes[2].engine.explain_candidacy(NAME);
+        assert!(why.contains("still lists"), "{why}");
+    }
+}
+
+#[test]
+fn pod_that_starts_behind_a_partition_starts_no_second_election() {
+    for (seed, has_dns) in seeds(2).into_iter().zip([true, false]) {
+        let mut world = deployment(seed, 1);
+        world.dns.down = !has_dns;
+        world.partition(&[0]);
+        let new = world.start("new", &[], |s| s.registry = REGISTRY.to_owned());
+        world.stand(new, NAME, options()).unwrap();
+        world.run(LONG);
+        assert_eq!(world.nodes[new].store.is_synced(), has_dns);
+        assert_eq!(the_leader(seed, &world), 0);
+        world.dns.down = false;
+        world.lose_host(0);
+        succession(seed, &mut world, 0);
+    }
+}
+
+#[test]
+fn listed_host_without_a_node_does_not_block_the_recovery() {
+    for seed in seeds(2) {
+        let mut world = deployment(seed, 3);
+        world.registry.removal_delay = 100 * LONG;
+        world.kill(2);
+        world.run(10 * SECOND);
+        world.lose_host(0);
+        omit(&mut world, 0);
+        succession(seed, &mut world, 0);
+        let page = world.nodes[1].engine.describe(world.now);
+        assert!(page.contains(&format!("listed {}: no live member", world.nodes[2].address)));
+    }
+}
+
+#[test]
+fn dropped_leader_stays_out_until_it_is_listed_and_back_in_touch() {
+    for seed in seeds(8) {
+        let mut world = deployment(seed, 2);
+        world.partition(&[0]);
+        world.run(SECOND * (seed % 8) as u32);
+        omit(&mut world, 0);
+        succession(seed, &mut world, 0);
+        list_again(&mut world, 0);
+        world.run(LONG);
+        world.heal();
+        world.run(LONG);
+        assert_eq!(the_leader(seed, &world), 1);
+        world.leave(1);
+        succession(seed, &mut world, 1);
+    }
+}
+
+#[test]
+fn dropped_voter_grants_nothing() {
+    for seed in seeds(2) {
+        let mut world = deployment(seed, 3);
+        world.registry.removal_delay = 100 * LONG;
+        world.lose_host(0);
+        world.pause(1, 5 * SECOND);
+        omit(&mut world, 2);
+        assert_nobody_leads(seed, &mut world);
+    }
+}
+
+#[test]
+fn leader_that_was_dropped_during_a_pause_asks_the_registry_first() {
+    for seed in seeds(4) {
+        let mut world = deployment(seed, 2);
+        world.dns.delay = 400 * MS;
+        world.partition(&[0]);
+        world.pause(0, LONG);
+        omit(&mut world, 0);
+        world.run(2 * LONG);
+        assert_eq!(the_leader(seed, &world), 1);
+    }
+}
+
+#[test]
+fn registry_that_drops_a_live_member_is_not_trusted_until_that_member_exits() {
+    for seed in seeds(2) {
+        let mut world = deployment(seed, 3);
+        let warnings = listen(&world, 1, kind::WARNING);
+        omit(&mut world, 2);
+        world.run(LONG);
+        let mut texts = taken(&world, &warnings).into_iter().filter_map(|event| event.text);
+        assert!(texts.any(|text| text.contains("do not trust it")));
+        list_again(&mut world, 2);
+        world.run(LONG);
+        [0, 2].into_iter().for_each(|node| world.lose_host(node));
+        assert_nobody_leads(seed, &mut world);
+        world.call(1, |engine, now| engine.retire(now, &["p2".to_owned()])).unwrap();
+        succession(seed, &mut world, 0);
+    }
+}
+
+#[test]
+fn voter_is_judged_only_if_it_obeys_the_same_registry_and_was_listed() {
+    for (seed, registry) in seeds(3).into_iter().zip(["", "other.test", REGISTRY]) {
+        let mut world = deployment(seed, 2);
+        if registry == REGISTRY {
+            omit(&mut world, 2);
+        }
+        start_with(&mut world, registry);
+        world.run(10 * SECOND);
+        [0, 2].into_iter().for_each(|node| world.lose_host(node));
+        assert_nobody_leads(seed, &mut world);
+    }
+}
+
+#[test]
+fn replacement_that_never_met_the_lost_voters_recovers() {
+    for seed in seeds(4) {
+        let mut world = deployment(seed, 3);
+        world.registry.removal_delay = 15 * SECOND;
+        [0, 1].into_iter().for_each(|node| world.lose_host(node));
+        world.run(8 * SECOND);
+        let replacement = start(&mut world);
+        world.run(5 * SECOND);
+        assert!(world.nodes[replacement].engine.voters(NAME).unwrap().iter().count() == 3);
+        world.lose_host(2);
+        succession(seed, &mut world, 0);
+    }
+}
+
+#[test]
+fn retiring_restores_a_leader_and_spares_the_id() {
+    // After the longer outage, only the election remembers the lost member.
+    for (seed, outage) in seeds(2).into_iter().zip([LONG, 4000 * SECOND]) {
+        let (mut world, leader) = elected(seed, 2, options());
+        let survivor = 1 - leader;
+        let ids = [world.nodes[leader].id.clone()];
+        world.call(survivor, |engine, now| engine.retire(now, &ids)).unwrap_err();
+        world.lose_host(leader);
+        world.run(outage);
+        assert!(world.leaders(NAME).is_empty());
+        let operator = world.start("operator", &[survivor], |_| ());
+        world.run(SECOND);
+        world.call(operator, |engine, now| engine.retire(now, &ids)).unwrap();
+        succession(seed, &mut world, leader);
+        assert!(world.nodes[survivor].engine.accusations(world.now).is_empty());
+        let repaired = world.start(&ids[0], &[survivor], |_| ());
+        world.run(SECOND);
+        assert!(world.nodes[repaired].store.is_synced());
+        world.lose_host(repaired);
+        world.run(LONG);
+        assert_eq!(world.nodes[survivor].engine.accusations(world.now).len(), 1);
+    }
+}
+
+#[test]
+fn retired_member_that_was_only_partitioned_returns() {
+    for seed in seeds(3) {
+        let (mut world, leader) = elected(seed, 3, options());
+        let absent = (leader + 1) % 3;
+        let ids = [world.nodes[absent].id.clone()];
+        let status = |w: &World| w.nodes[leader].store.members.status(w.nodes[absent].nonce);
+        world.partition(&[absent]);
+        world.run(LONG);
+        world.call(leader, |engine, now| engine.retire(now, &ids)).unwrap();
+        assert_eq!(status(&world), MemberStatus::Left);
+        world.heal();
+        world.run(2 * LONG);
+        assert_eq!(status(&world), MemberStatus::Alive, "seed {seed}");
+        assert_eq!(the_leader(seed, &world), leader);
+    }
+}
