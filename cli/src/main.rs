@@ -48,6 +48,7 @@ fn parse() -> Result<Cli, clap::Error> {
     let mut cli = Cli::from_arg_matches(&matches)?;
     cli.options.access.is_timeout_given =
         matches.value_source("timeout") == Some(ValueSource::CommandLine);
+    cli.options.access.is_candidate = matches.subcommand_name() == Some("lead");
     cli.options.access.settings = options::all_settings(Cli::command())?;
     Ok(cli)
 }
@@ -88,6 +89,7 @@ fn run(Cli { options, command }: &Cli) -> Outcome {
         Command::Lead(job) => lead::run(options, job),
         Command::Ban(ban) => change::ban(options, &mut out, &ban.target, Some(ban)),
         Command::Unban(target) => change::ban(options, &mut out, target, None),
+        Command::Retire(lost) => commands::retire::run(options, &mut out, lost),
         Command::Agent(agent) => agent::run(options, agent),
         Command::Settings { name } => settings(&mut out, name.as_deref()),
         Command::Keygen => {

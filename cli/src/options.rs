@@ -24,6 +24,9 @@ pub struct Access {
     /// Address of a member, or any other seed such as dnssrv+NAME. Can be repeated.
     #[arg(short, long, visible_alias = "seeds", value_name = "HOST:PORT", global = true)]
     pub address: Vec<String>,
+    /// DNS name, dnssrv+NAME or file+PATH that lists all running members. It is also a seed.
+    #[arg(long, value_name = "NAME", global = true)]
+    pub registry: Option<String>,
     /// Cluster name. Detected automatically, unless the cluster is encrypted.
     #[arg(short, long, value_name = "NAME", global = true)]
     pub cluster: Option<String>,
@@ -52,6 +55,9 @@ pub struct Access {
     /// Whether `timeout` comes from the command line.
     #[arg(skip)]
     pub is_timeout_given: bool,
+    /// Whether the command campaigns, and so needs the service's registry despite `address`.
+    #[arg(skip)]
+    pub is_candidate: bool,
 }
 
 /// Returns every `-o` value of the command line, in order.

@@ -273,6 +273,33 @@ fn ban_stays_after_the_command_has_left() {
 }
 
 #[test]
+fn retired_member_counts_as_left_and_its_id_can_join_again() {
+    let ([a, _b], seed) = cluster(&Config::new().cluster("cli-retire"));
+    let retire = ["-a", &seed, "--timeout", "60", "--json", "retire", "c"];
+    let member = third_member(&a, &seed);
+    assert!(failure(&retire).1.contains("it is not dead"));
+    drop(member);
+    until_dead(&a, "c");
+    diagnosis(&seed, &["crashed"]);
+    assert_eq!(json(&retire)["retired"], serde_json::json!([{ "member": "c", "known": true }]));
+    assert!(a.accusations().unwrap().iter().all(|accused| accused.member != "c"));
+    until("the cluster is healthy", || {
+        command(&["-a", &seed, "check"]).output().unwrap().status.success()
+    });
+    let _repaired = third_member(&a, &seed);
+    assert!(a.bans().unwrap().is_empty());
+}
+
+#[test]
+fn registry_is_a_seed_and_shows_in_the_description() {
+    let (_nodes, seed) = cluster(&Config::new().cluster("cli-registry"));
+    let folder = Folder::new("registry");
+    let registry = format!("file+{}", folder.write("members", &seed));
+    let page = text(&["--registry", &registry, "--timeout", "60", "describe"]);
+    assert!(page.contains(&format!("registry: {registry}")), "{page}");
+}
+
+#[test]
 fn state_file_of_a_program_is_never_written() {
     let (_nodes, seed) = cluster(&Config::new().cluster("cli-state"));
     let path = format!("{}/cli-state", env!("CARGO_TARGET_TMPDIR"));

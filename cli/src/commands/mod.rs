@@ -15,6 +15,7 @@ pub mod man;
 pub mod members;
 pub mod messages;
 pub mod owners;
+pub mod retire;
 pub mod serve;
 pub mod share;
 pub mod top;
@@ -178,6 +179,12 @@ pub enum Command {
     Ban(NewBan),
     /// Lift a member's ban.
     Unban(Target),
+    /// Count dead members as having left, because their hosts are gone.
+    ///
+    /// Elections stop waiting for them, and health checks stop reporting them. Unlike after a ban,
+    /// their IDs can join again. Retiring a member that still runs behind a network partition can
+    /// give an election two leaders.
+    Retire(retire::Lost),
     /// Run a standalone member, as a seed node or as a sidecar for an application.
     ///
     /// The agent listens on port 4711 unless you set `bind`, and does not require --address. It

@@ -75,9 +75,10 @@ fn of_accusation(accusation: &Accusation, side: Option<&String>) -> Finding {
         (None, Cause::None) => unreachable(
             "Its host is down, or its process is paused or has exited. Check that host.",
         ),
-        (None, _) => {
-            unreachable("Its host is down or partitioned. Run `cluster-gossip check` on that host.")
-        }
+        (None, _) => unreachable(
+            "Its host is down or partitioned. Run `cluster-gossip check` on that host. If it is \
+             gone for good, pass the member to `cluster-gossip retire`.",
+        ),
     }
 }
 

@@ -33,7 +33,7 @@ const ABOUT_STRANGERS: [[&str; 3]; 6] = [
 
 /// The same for warnings about the member itself.
 #[rustfmt::skip]
-const ABOUT_MEMBERS: [[&str; 3]; 15] = [
+const ABOUT_MEMBERS: [[&str; 3]; 16] = [
     ["limit", "Writes fail at a limit", "Raise the named limit on all members, or store less."],
     ["refused", "Entries exceed a member's limit",
      "Use the same limits on all members, and then write the entry again or delete it."],
@@ -58,6 +58,8 @@ const ABOUT_MEMBERS: [[&str; 3]; 15] = [
      "Restart the named member if it was restored from a snapshot."],
     ["leader_overrun", "A leader's work outlived its term",
      "Check for cancellation more often, or use a longer lease."],
+    ["registry", "The registry is incomplete",
+     "Make `registry` list every running member, including those that are not ready."],
     ["test_cut", "Traffic is cut by a test setting", "Clear `test_cut` on these members."],
 ];
 

@@ -173,6 +173,11 @@ impl Directory {
         self.resolve_among(text, |status| status == MemberStatus::Banned)
     }
 
+    /// As [`Directory::resolve`], but of several members with one name, the dead one is meant.
+    pub fn resolve_dead(&self, text: &str) -> Outcome<String> {
+        self.resolve_among(text, |status| status == MemberStatus::Dead)
+    }
+
     fn resolve_among(&self, text: &str, is_preferred: fn(MemberStatus) -> bool) -> Outcome<String> {
         if self.has(text) {
             return Ok(text.to_owned());

@@ -231,6 +231,7 @@ impl Visitor {
     pub fn members_at(&self, address: &str) -> Outcome<Vec<Member>> {
         let mut config = self.config.clone();
         config.set("seeds", address)?;
+        config.set("registry", "")?;
         let node = guest::open(&config, &self.access)?;
         let bar = (!self.is_quiet).then(Progress::start);
         let failed = |why| Failure::NoAccess(format!("cannot connect {why}"));

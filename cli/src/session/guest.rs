@@ -44,6 +44,7 @@ pub fn read(access: &Access) -> Outcome<Guest> {
     let bind = config.get("bind")?;
     config.set("bind", &with_any_port(&bind))?;
     sources::apply_options(&mut config, access)?;
+    adopt_registry(&mut config, access, split_ports(&bind).1)?;
     if let (host, Some(ports)) = split_ports(&bind)
         && ports != "0"
     {
@@ -74,6 +75,23 @@ pub fn read(access: &Access) -> Outcome<Guest> {
         return Err(Failure::Usage(text.into()));
     }
     Ok(Guest { config, spare, unused_bind })
+}
+
+/// Makes the registry one of the `seeds`, which the commands diagnose. `ports` are the service's.
+fn adopt_registry(config: &mut Config, access: &Access, ports: Option<&str>) -> Outcome {
+    let mut registry = config.get("registry")?;
+    let is_wanted =
+        access.is_candidate || access.registry.is_some() || is_option(access, "registry");
+    // The address may belong to another cluster than the service's registry.
+    if registry.is_empty() || !access.address.is_empty() && !is_wanted {
+        return Ok(config.set("registry", "")?);
+    }
+    if let Some(ports) = ports.filter(|ports| *ports != "0") {
+        registry = with_ports(&registry, ports);
+    }
+    config.set("registry", &registry)?;
+    let seeds = format!("{},{registry}", config.get("seeds")?);
+    Ok(config.set("seeds", seeds.trim_start_matches(','))?)
 }
 
 /// Adds a seed. Returns it as the library writes it, if it is new.

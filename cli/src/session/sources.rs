@@ -66,6 +66,9 @@ pub fn apply_options(config: &mut Config, access: &Access) -> Outcome {
     if !access.address.is_empty() {
         config.set("seeds", &access.address.join(","))?;
     }
+    if let Some(registry) = &access.registry {
+        config.set("registry", registry)?;
+    }
     if let Some(name) = &access.cluster {
         config.set("cluster", name)?;
     }

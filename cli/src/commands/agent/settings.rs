@@ -70,11 +70,13 @@ impl Settings<'_> {
                 Ok(node)
             }
             Err(e) if e.kind() != ErrorKind::Bind => Err(e.into()),
-            Err(e) if config.get("seeds")?.is_empty() => Err(Failure::Other(format!(
-                "{}\nTo join the member on that port, add --address 127.0.0.1{BIND}. To use \
+            Err(e) if config.get("seeds")?.is_empty() && config.get("registry")?.is_empty() => {
+                Err(Failure::Other(format!(
+                    "{}\nTo join the member on that port, add --address 127.0.0.1{BIND}. To use \
                  another port, add --setting bind=:PORT.",
-                e.message()
-            ))),
+                    e.message()
+                )))
+            }
             // An agent that joins others is found at any port.
             Err(_) => {
                 note(&format!("{BIND} is in use, so the operating system will assign a port"));
