@@ -2,7 +2,7 @@
 
 .DEFAULT_GOAL := help
 .PHONY: help demo test test-all test-dotnet build library check generate bench lint deny fuzz fmt install clean \
-	docs dist dist-test test-native test-windows \
+	docs dist dist-test test-native test-windows test-kubernetes \
 	bench-apart bench-costs bench-discovery bench-jobs bench-servers plots \
 	sim-large soak sim-soak sim-small sim-workloads sim-elections sim-coverage mutants model-check
 
@@ -46,6 +46,11 @@ test-windows: ## Builds for Windows, and runs the C, Python, Go and C# suites an
 	@tools/setup.sh windows
 	@$(MAKE) --no-print-directory build
 	@tests/platforms/run.sh wine
+
+test-kubernetes: ## Runs the Kubernetes recipes on a real control plane, with lost hosts and partitions. Needs root.
+	@tools/setup.sh kubernetes
+	@$(MAKE) --no-print-directory build
+	@build/venv/bin/python -m pytest -p no:cacheprovider -rfEsP tests/deployments/test_kubernetes.py
 
 test-native: ## Runs the portable part of these suites on this system. On macOS, `make test` does this.
 	@tools/setup.sh native

@@ -2,7 +2,7 @@
 # Installs the tools that a make target needs: tools/setup.sh SUITE
 #
 # The suites are build, demo, test, test-all, bench, lint, cargo, docs, check, dist and dist-test.
-# `windows` and `native` are for make test-windows and test-native.
+# `windows`, `native` and `kubernetes` are for make test-windows, test-native and test-kubernetes.
 # `cargo` is for make deny and fuzz, and `check` for the platforms in TARGETS. For dist and
 # dist-test, NEEDS has the words for what the chosen packages or ways need.
 #
@@ -39,13 +39,14 @@ test-all        | valgrind libc6-dbg    | command -v valgrind && valgrind --erro
 test-all cargo  | xz-utils              | command -v xz
 test-all        | libclang-dev          | ls /usr/lib/{*,llvm-*/lib}/libclang*.so* | grep -q .
 test-all        | libclang-dev          | ls -d /usr/lib/clang/*/include
-test bench windows | iproute2              | PATH=$PATH:/usr/sbin:/sbin; command -v ip
-test-all bench  | nftables              | PATH=$PATH:/usr/sbin:/sbin; command -v nft
+test bench windows kubernetes | iproute2   | PATH=$PATH:/usr/sbin:/sbin; command -v ip
+test-all bench kubernetes | nftables    | PATH=$PATH:/usr/sbin:/sbin; command -v nft
 test            | procps                | command -v pgrep
 test-all        | chromium              | command -v chromium
 test-all        | dnsmasq-base          | PATH=$PATH:/usr/sbin:/sbin; command -v dnsmasq
-test-all        | bubblewrap            | command -v bwrap
-test-all        | python3               | test -x /usr/bin/python3
+test-all kubernetes | bubblewrap        | command -v bwrap
+test-all kubernetes | openssl           | command -v openssl
+test-all kubernetes | python3           | test -x /usr/bin/python3
 test-all        | systemd               | command -v systemd-analyze
 aarch64-unknown-linux-gnu | binutils-aarch64-linux-gnu | command -v aarch64-linux-gnu-strip
 aarch64-apple-darwin x86_64-apple-darwin | llvm | type otool || type llvm-objdump llvm-strip
@@ -64,7 +65,7 @@ TABLE
 suite=${1:-}
 case $suite in
 build | demo | test | test-all | bench | lint | cargo | node | docs | check | dist | dist-test) ;;
-windows | native) ;;
+windows | native | kubernetes) ;;
 *)
     echo "usage: tools/setup.sh SUITE; its first lines name the suites" >&2
     exit 2
@@ -250,7 +251,9 @@ python_tools() {
     printf '%s\n' "$stamp" >"$1/stamp"
 }
 case $suite in
-test | test-all | lint | cargo | windows) python_tools build/venv tools/setup/requirements.txt ;;
+test | test-all | lint | cargo | windows | kubernetes)
+    python_tools build/venv tools/setup/requirements.txt
+    ;;
 native) python_tools build/venv-native tests/platforms/requirements.txt ;;
 bench) python_tools build/venv-bench benches/processes/requirements.txt ;;
 docs) python_tools build/venv-docs tools/setup/requirements-docs.txt ;;
@@ -289,6 +292,10 @@ esac
 if is_for test-all; then
     conda_tools build/compose "docker-compose 5.*"
     conda_tools build/nginx "nginx 1.*" "jq 1.*"
+fi
+if is_for test-all kubernetes; then
+    conda_tools build/kubernetes --no-deps \
+        "kubernetes-server 1.34.*" "kubernetes-client 1.34.*" "etcd 3.*" "coredns 1.*"
 fi
 
 # npm_packages FOLDER: installs the packages of a lock file, unless they are there

@@ -1,7 +1,7 @@
 """A small service that is a member of a cluster. The recipes in this folder deploy it.
 
 Its settings are variables: CLUSTER_GOSSIP_SEEDS is `seeds`. The service answers GET /ready and
-GET /members at HTTP_PORT (8080), and leaves the cluster on SIGTERM.
+GET /members at HTTP_PORT (8080), runs a job on one replica, and leaves the cluster on SIGTERM.
 """
 
 from __future__ import annotations
@@ -12,11 +12,12 @@ import os
 import signal
 import socket
 import sys
+import threading
 from http.server import BaseHTTPRequestHandler
 from socketserver import ThreadingTCPServer
 from typing import Any
 
-from cluster_gossip import Change, GossipError, Kind, Node, leave_on_signals
+from cluster_gossip import Change, GossipError, Kind, Lead, Node, leave_on_signals
 
 
 class Server(ThreadingTCPServer):
@@ -37,6 +38,17 @@ def open_node() -> Node:
 def log_member(change: Change) -> None:
     if change.member:
         logging.getLogger("shop").info("%s %s", change.kind.name, change.member)
+
+
+def clean_up(lead: Lead) -> None:
+    logging.getLogger("shop").info("the job starts in term %d", lead.term)
+    while not lead.wait_end(timeout=1):
+        pass  # Do one short step of the work here.
+    logging.getLogger("shop").info("the job stops")
+
+
+def run_job(node: Node) -> None:
+    node.run_as_leader("clean-up", clean_up)
 
 
 def serve(node: Node, port: int) -> None:
@@ -71,6 +83,7 @@ def main() -> None:
     with open_node() as node:
         node.log_to()
         node.on_change(log_member, kinds=Kind.MEMBERS, initial=True)
+        threading.Thread(target=run_job, args=[node], daemon=True).start()
         serve(node, int(os.environ.get("HTTP_PORT", "8080")))
 
 

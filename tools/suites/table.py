@@ -132,6 +132,9 @@ def suites(everything: bool) -> list[Step]:
         Step("c-asan", "tests/c/run.sh asan", "build-asan", closing_line),
         python("netns", "-rfEsP tests/deployments/test_netns.py", "build-hosts build-rust", "labs"),
         python("actors", "-rfEsP tests/deployments/test_actors.py", "setup build build-go", "labs"),
+        python(
+            "kubernetes", "-rfEsP tests/deployments/test_kubernetes.py", "setup build-cli", "labs"
+        ),
         python("actors-guide", "tests/manual/test_actors_guide.py", "build build-go build-csharp"),
         Step("outside", "tests/outside/test.sh", "setup build", closing_line, holds="labs"),
         python("agent-page", "tests/manual/test_agent_page.py", "setup build build-rust"),

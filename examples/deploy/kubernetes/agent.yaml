@@ -28,9 +28,10 @@ spec:
           env:
             - {name: CLUSTER_GOSSIP_CLUSTER, value: shop}
             - {name: CLUSTER_GOSSIP_BIND, value: ":4711"}
-            - {name: CLUSTER_GOSSIP_SEEDS, value: shop-gossip}
+            - {name: CLUSTER_GOSSIP_REGISTRY, value: shop-gossip}
             - {name: CLUSTER_GOSSIP_SEAL, value: require}
             - {name: CLUSTER_GOSSIP_KEYS_FILE, value: /etc/shop/keys}
+            - {name: CLUSTER_GOSSIP_LOG_LEVEL, value: info}
             - {name: CLUSTER_GOSSIP_SHARED_FILE, value: /var/lib/shop/shared}
           ports:
             - {name: udp-gossip, containerPort: 4711, protocol: UDP}

@@ -5,7 +5,7 @@ metadata:
 spec:
   # Headless: the name resolves to the addresses of all pods.
   clusterIP: None
-  # Pods must find each other to become ready.
+  # Pods must find each other to become ready, and a registry must list all that run.
   publishNotReadyAddresses: true
   selector: {app: shop}
   ports:

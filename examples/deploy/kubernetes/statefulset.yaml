@@ -12,6 +12,13 @@ spec:
       labels: {app: shop}
     spec:
       terminationGracePeriodSeconds: 30
+      # Spreads the pods, so that a lost node takes few of them.
+      topologySpreadConstraints:
+        - maxSkew: 1
+          topologyKey: kubernetes.io/hostname
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels: {app: shop}
       # Kubernetes' Service variables could be mistaken for settings.
       enableServiceLinks: false
       securityContext:
@@ -25,7 +32,7 @@ spec:
           env:
             - {name: CLUSTER_GOSSIP_CLUSTER, value: shop}
             - {name: CLUSTER_GOSSIP_BIND, value: ":4711"}
-            - {name: CLUSTER_GOSSIP_SEEDS, value: shop-gossip}
+            - {name: CLUSTER_GOSSIP_REGISTRY, value: shop-gossip}
             - {name: CLUSTER_GOSSIP_SEAL, value: require}
             - {name: CLUSTER_GOSSIP_KEYS_FILE, value: /etc/shop/keys}
             - {name: CLUSTER_GOSSIP_LOG_LEVEL, value: info}

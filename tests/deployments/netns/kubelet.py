@@ -46,7 +46,6 @@ class Kubernetes:
         self.pods: dict[int, str] = {}
         self.ready: set[int] = set()
         self.has_dns = True
-        site.name_server(self.lab.switch, GATEWAY)
 
     def publish(self) -> None:
         """Brings the records of the Service up to date."""
@@ -138,4 +137,5 @@ class Kubernetes:
 @contextlib.contextmanager
 def kubernetes(name: str, manifest: str, hosts: int) -> Iterator[Kubernetes]:
     with site(name, hosts) as made:
+        made.name_server(made.lab.switch, GATEWAY)
         yield Kubernetes(made, Workload(manifest))

@@ -70,6 +70,7 @@ class Workload:
             source = variable.get("valueFrom")
             value = fields[source["fieldRef"]["fieldPath"]] if source else variable["value"]
             program.environment[variable["name"]] = value
+        program.command = self.container.get("command", program.command)
         program.more_groups = [self.volume_group()]
         return program
 

@@ -127,6 +127,7 @@ def pods_as_seeds() -> Lab:
         for name in names:
             pod = cluster.create(name)
             seeds = [f"{one}.{spec['serviceName']}" for one in names]
+            del pod.program.environment["CLUSTER_GOSSIP_REGISTRY"]
             pod.program.environment["CLUSTER_GOSSIP_SEEDS"] = ",".join(seeds)
             cluster.lab.figure(f"{name} is ready after {cluster.add(pod):.1f} s")
         cluster.site.whole()

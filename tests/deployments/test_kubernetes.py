@@ -1,0 +1,162 @@
+"""The Kubernetes recipes on a real control plane: the job survives lost hosts, and runs once.
+
+The logs are in build/netns/kubernetes.
+"""
+
+from __future__ import annotations
+
+import json
+import time
+from collections.abc import Iterator
+
+import pytest
+from netns import lab
+from netns.containers import site
+from netns.control_plane import TTL_SECONDS, ControlPlane
+from netns.worker_nodes import Pod, WorkerNodes
+
+# support.checkout puts the binding on the path.
+# isort: split
+import cluster_gossip
+
+pytestmark = pytest.mark.slow
+
+LEASE_SECONDS = 3
+LOOKUP_SECONDS = 1
+# What the manual promises, from the moment at which DNS drops the lost pods.
+RECOVERY_SECONDS = 2 * LEASE_SECONDS + LOOKUP_SECONDS + TTL_SECONDS
+NODES = 9
+# Each pod of each test gets an address of its own.
+ADDRESSES = 110
+# For each replica count, the pods that lose their hosts, one loss after the other. Pod 0 leads, and
+# the followers are interchangeable.
+LOSSES = {
+    1: [[0]],
+    2: [[0], [1], [0, 1]],
+    3: [[0], [1], [0, 1], [1, 2], [0, 1, 2]],
+    8: [range(4), range(1, 6), range(7), range(1, 8)],
+}
+
+
+@pytest.fixture(scope="module")
+def cluster() -> Iterator[WorkerNodes]:
+    if reason := lab.why_not(needs_dns=False):
+        pytest.skip(reason)
+    with site("kubernetes", ADDRESSES) as made:
+        nodes = WorkerNodes(ControlPlane(made))
+        keys = made.file("shop-keys", cluster_gossip.new_key())
+        nodes.plane.kubectl("create", "secret", "generic", "shop-keys", f"--from-file=keys={keys}")
+        for _ in range(NODES):
+            nodes.add_node()
+            nodes.add_volume()
+        yield nodes
+
+
+@pytest.fixture
+def nodes(cluster: WorkerNodes) -> Iterator[WorkerNodes]:
+    yield cluster
+    cluster.clear()
+
+
+def settle(nodes: WorkerNodes, replicas: int) -> list[Pod]:
+    """Waits for a healthy service, and returns its pods with the leader first."""
+
+    def is_healthy() -> bool:
+        pods = nodes.running()
+        is_ready = len(pods) == replicas and all(pod.is_ready for pod in pods)
+        return is_ready and nodes.plane.resolve("shop-gossip") == {pod.address for pod in pods}
+
+    nodes.until(f"{replicas} pods are ready and listed", is_healthy)
+    nodes.until("a pod leads", nodes.leader)
+    # The new pods become voters, and see each other in DNS.
+    nodes.watch(LEASE_SECONDS)
+    leader = nodes.until("a pod leads", nodes.leader)
+    return sorted(nodes.running(), key=lambda pod: pod is not leader)
+
+
+def deploy(nodes: WorkerNodes, replicas: int) -> list[Pod]:
+    nodes.apply("deployment.yaml")
+    nodes.plane.kubectl("scale", "deployment/shop", f"--replicas={replicas}")
+    return settle(nodes, replicas)
+
+
+def await_drop(nodes: WorkerNodes, pods: list[Pod]) -> None:
+    addresses = {pod.address for pod in pods}
+    nodes.until("DNS drops the pods", lambda: not addresses & nodes.plane.resolve("shop-gossip"))
+
+
+def recover(nodes: WorkerNodes, lost: list[Pod], *, is_forced: bool = True) -> None:
+    """Loses hosts. Force-deleting their pods saves the minute that the garbage collector takes."""
+    what = f"{len(lost)} of {len(nodes.running())} lost, leader: {nodes.leader() in lost}"
+    nodes.lose_hosts(lost)
+    # A surviving leader may still hold a lease from before the loss.
+    nodes.watch(LEASE_SECONDS)
+    if is_forced:
+        for pod in lost:
+            nodes.force_delete(pod.container.name)
+    await_drop(nodes, lost)
+    dropped = time.monotonic()
+    nodes.until("a pod leads", nodes.leader)
+    seconds = time.monotonic() - dropped
+    print(f"{what}: a pod leads {seconds:.1f} s after DNS has dropped them")
+    assert seconds <= RECOVERY_SECONDS
+
+
+@pytest.mark.parametrize("replicas", LOSSES)
+def test_any_lost_hosts_give_a_leader(nodes: WorkerNodes, replicas: int) -> None:
+    pods = deploy(nodes, replicas)
+    for positions in LOSSES[replicas]:
+        assert len({pod.node for pod in pods}) == replicas, "the pods are not spread"
+        recover(nodes, [pods[position] for position in positions])
+        pods = settle(nodes, replicas)
+
+
+@pytest.mark.parametrize("manifest", ["mesh.yaml", "statefulset.yaml"])
+def test_deleted_nodes_need_no_operator(nodes: WorkerNodes, manifest: str) -> None:
+    nodes.apply(manifest)
+    recover(nodes, settle(nodes, 3)[:2], is_forced=False)
+    settle(nodes, 3)
+
+
+def test_partition_gives_no_second_leader_even_if_the_majority_is_replaced(
+    nodes: WorkerNodes,
+) -> None:
+    isolated, *others = deploy(nodes, 3)
+    nodes.isolate(isolated)
+    nodes.until("the majority leads", lambda: nodes.leader() in others)
+    nodes.watch(2 * RECOVERY_SECONDS)
+    for pod in others:
+        nodes.plane.kubectl("delete", "pod", pod.container.name, "--wait=false")
+        await_drop(nodes, [pod])
+        settle(nodes, 3)
+    nodes.watch(2 * RECOVERY_SECONDS)
+    assert len(isolated.container.lines("the job starts")) == 1
+    # After a restart, the isolated pod no longer knows that the election exists.
+    isolated.container.kill()
+    isolated.container.start()
+    nodes.until("it refuses to lead", lambda: isolated.container.lines("must reach most listed"))
+    assert nodes.leader() not in (None, isolated)
+
+
+def test_force_deleted_leader_that_still_runs_gives_way(nodes: WorkerNodes) -> None:
+    leader, _ = deploy(nodes, 2)
+    nodes.isolate(leader)
+    nodes.watch(2 * RECOVERY_SECONDS)
+    assert nodes.leader() is leader
+    nodes.force_delete(leader.container.name)
+    nodes.until("another pod leads", lambda: nodes.leader() not in (None, leader))
+    assert leader.container.lines("no longer lists")
+
+
+def test_agent_is_no_replica_and_logs_a_key_rotation(nodes: WorkerNodes) -> None:
+    nodes.apply("agent.yaml")
+    (agent,) = nodes.until("the agent runs", nodes.running)
+    nodes.apply("deployment.yaml")
+    assert agent.address in settle(nodes, 4)[0].container.members()
+    # An autoscaler counts the pods that this selector matches.
+    scale = nodes.plane.kubectl("get", "deployment/shop", "--subresource=scale", "-o=json")
+    selector = json.loads(scale)["status"]["selector"]
+    assert len(nodes.plane.kubectl("get", "pods", "-l", selector, "-o=name").split()) == 3
+    nodes.runtime.keys.append(cluster_gossip.new_key())
+    nodes.runtime.project_secret(agent.container)
+    nodes.until("the agent logs it", lambda: agent.container.lines("keys_file: the keys are"))
