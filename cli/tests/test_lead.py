@@ -193,6 +193,35 @@ def test_daemon_is_supervised_only_with_forking(site: Site) -> None:
     assert (lead.wait(LIMIT_SECONDS), site.read("finished")) == (0, "yes\n")
 
 
+@pytest.mark.parametrize("ending", ["exit", "terminate", "kill", "kill guard"])
+def test_keep_daemons_spares_only_other_sessions(site: Site, ending: str) -> None:
+    script = f"setsid {WORK} & sleep 300 & echo $! >child; until [ -e exit ]; do sleep 0.05; done"
+    lead = site.lead(script, "--keep-daemons")
+    daemon = site.worker()
+    site.expect("child", "\n")
+    if ending == "exit":
+        site.touch("exit")
+    elif ending == "kill guard":
+        os.kill(family(lead.pid)[1], signal.SIGKILL)
+    else:
+        lead.send_signal(signal.SIGTERM if ending == "terminate" else signal.SIGKILL)
+    lead.wait(LIMIT_SECONDS)
+    until("the child is gone", lambda: is_gone(int(site.read("child"))))
+    assert not is_gone(daemon)
+    site.touch("finish")
+    site.expect("finished", "yes")
+    assert site.read("signals") == ""
+
+
+def test_stop_that_waits_for_unsignaled_children_names_the_options(site: Site) -> None:
+    lead = site.lead(f"trap : TERM; {WORK}; true", "--stop-mode main")
+    site.worker()
+    lead.terminate()
+    site.expect("log", "--stop-timeout to limit the wait, or --stop-mode all")
+    site.touch("finish")
+    assert lead.wait(LIMIT_SECONDS) == 0
+
+
 def test_full_log_pipe_blocks_nothing(site: Site) -> None:
     reader, writer = os.pipe()
     os.set_blocking(writer, False)
@@ -282,6 +311,7 @@ def test_late_seed_is_awaited_unless_a_timeout_is_given(site: Site) -> None:
     assert site.lead("true", "--timeout 1").wait(LIMIT_SECONDS) == 3
     site.expect("log", f"-o bind={address}")
     site.expect("log", "retrying", 2)
+    site.expect("log", "pass --timeout to exit", 2)
     stopped.terminate()
     assert stopped.wait(LIMIT_SECONDS) == 0
     with Node(bind=address, cluster="late"):

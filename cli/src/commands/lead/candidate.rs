@@ -8,6 +8,7 @@ use cluster_gossip::{ErrorKind, Lead, LeaderJob, LeaderOptions, Member, Node, No
 use super::job::Job;
 use super::log::Log;
 use super::program;
+use super::reminder::Reminder;
 use super::schedule::{self, Cause, POLL_INTERVAL};
 use super::signals::Signals;
 use crate::failure::{Failure, Outcome};
@@ -24,6 +25,10 @@ pub fn run(options: &Options, job: &Job) -> Outcome {
     let access = &options.access;
     program::check(&job.program[0])?;
     schedule::check(job)?;
+    if cfg!(windows) && job.stop.keep_daemons {
+        let text = "--keep-daemons is not supported on Windows; run the daemon as a service";
+        return Err(Failure::Usage(text.into()));
+    }
     let mut signals = Signals::catch()
         .map_err(|e| Failure::Other(format!("cannot install signal handlers: {e}")))?;
     let mut log = Log::new(&job.name, options.json);
@@ -37,7 +42,17 @@ pub fn run(options: &Options, job: &Job) -> Outcome {
             );
             log.add("warning", None, &text);
         }
-        resident(access, guest, keeps_trying, |why| log.waiting(why))
+        let mut reminder = Reminder::after(Duration::ZERO);
+        resident(access, guest, keeps_trying, |why| {
+            log.waiting(why);
+            if let Some(seconds) = reminder.take_due(Instant::now()) {
+                let text = format!(
+                    "the cluster has been unreachable for {seconds} s, and lead waits without a \
+                     limit; pass --timeout to exit instead, for example in a crontab"
+                );
+                log.add("warning", None, &text);
+            }
+        })
     })?;
     log.follow(&node)?;
     let mut campaign = Campaign { node: &node, job, timeout: access.timeout, signals, log };

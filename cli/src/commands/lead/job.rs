@@ -63,6 +63,11 @@ pub struct StopPolicy {
     /// The program daemonizes: if it exits with 0, stay leader until its descendants have exited.
     #[arg(long)]
     pub(super) forking: bool,
+    /// Neither stop nor wait for processes that start a session of their own, such as ssh-agent.
+    ///
+    /// These daemons keep running after the lease has ended. Not supported on Windows.
+    #[arg(long, conflicts_with = "forking")]
+    pub(super) keep_daemons: bool,
 }
 
 /// The first recipients of SIGTERM in a graceful stop.

@@ -23,6 +23,7 @@ mod log;
 mod probe;
 #[cfg(unix)]
 mod program;
+mod reminder;
 mod schedule;
 #[cfg(unix)]
 mod signals;

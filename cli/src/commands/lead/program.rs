@@ -1,6 +1,7 @@
 //! One run of the program as `lead` sees it: relays the lease, signals and health to the guard.
 
 use std::io::{self, IsTerminal};
+use std::time::Instant;
 
 use cluster_gossip::Lead;
 use rustix::process::{Pid, Signal};
@@ -9,8 +10,9 @@ use super::foreground::Foreground;
 pub use super::guard::check_program as check;
 use super::guard::{self, Guard, Order, Report, Spec, Streams};
 use super::health::Health;
-use super::job::Job;
+use super::job::{Job, StopMode};
 use super::log::Log;
+use super::reminder::{Reminder, SLOW_STOP, slow_stop_warning};
 use super::schedule::{Cause, Schedule};
 use super::signals::{STOPPING, Signals};
 
@@ -22,6 +24,8 @@ struct Run<'a> {
     health: Option<Health<'a>>,
     /// The first reason to stop.
     cause: Option<Cause>,
+    /// Set during a graceful stop that has no time limit.
+    slow_stop: Option<Reminder>,
 }
 
 /// Runs the program until it and all its descendants have exited. Returns its exit status.
@@ -35,7 +39,7 @@ pub fn run(job: &Job, lead: Lead, signals: &mut Signals, log: &mut Log) -> io::R
     // Reading from the terminal would suspend a background job.
     let has_input = !(io::stdin().is_terminal() && foreground.is_background());
     let guard = Guard::start(spec, if has_input { Streams::All } else { Streams::Output })?;
-    let mut run = Run { job, term, guard, foreground, health: None, cause: None };
+    let mut run = Run { job, term, guard, foreground, health: None, cause: None, slow_stop: None };
     loop {
         run.guard.set_deadlines(schedule.deadlines(guard::now(), lead.left()));
         while let Some(report) = run.guard.receive()? {
@@ -47,6 +51,7 @@ pub fn run(job: &Job, lead: Lead, signals: &mut Signals, log: &mut Log) -> io::R
             run.on_signal(signal);
         }
         run.check_health(log);
+        run.warn_of_slow_stop(log);
         log.add_warnings();
         guard::reap_children();
         std::thread::park_timeout(schedule.poll_interval(lead.left()));
@@ -86,10 +91,23 @@ impl Run<'_> {
         if STOPPING.contains(&signal) {
             self.set_cause(Cause::Signaled);
             let timeout = self.job.stop.stop_timeout;
+            if timeout.is_none() {
+                self.slow_stop.get_or_insert_with(|| Reminder::after(SLOW_STOP));
+            }
             self.guard.send(&Order::Stop { signal: signal.as_raw(), timeout });
         } else {
             self.guard.send(&Order::Forward(signal.as_raw()));
         }
+    }
+
+    fn warn_of_slow_stop(&mut self, log: &Log) {
+        let Some(reminder) = &mut self.slow_stop else { return };
+        let Some(seconds) = reminder.take_due(Instant::now()) else { return };
+        let mut text = slow_stop_warning(seconds);
+        if self.job.stop.stop_mode != StopMode::All {
+            text += ", or --stop-mode all if it is waiting for children that got no signal";
+        }
+        log.add("warning", Some(self.term), &text);
     }
 
     fn check_health(&mut self, log: &Log) {

@@ -44,7 +44,9 @@ pub fn reap_children() {
 impl Guard {
     pub fn start(spec: Spec, streams: Streams) -> io::Result<Guard> {
         tree::adopt_orphans()?;
-        let (tree, deadlines) = (Tree::of_future_children(), spec.deadlines);
+        let mut tree = Tree::of_future_children();
+        tree.excludes_daemons = spec.policy.keep_daemons;
+        let deadlines = spec.deadlines;
         let (socket, far_end) = UnixStream::pair()?;
         match streams {
             Streams::All => protocol::send_input(&socket, io::stdin().as_fd())?,

@@ -130,6 +130,7 @@ impl<'a> Supervisor<'a> {
             has_warned: false,
         };
         guard.tree.group = Some(program);
+        guard.tree.excludes_daemons = spec.policy.keep_daemons;
         guard.replace_sentinel(Sentinel::start(program));
         guard.report(&Report::Started(program.as_raw_pid()));
         if let Some((pid, status)) = first {
@@ -237,7 +238,7 @@ impl<'a> Supervisor<'a> {
             && self.tree.list().iter().flatten().any(is_daemon)
         {
             let text = "the program has exited, so its background processes are being stopped; if \
-                        it daemonizes, pass --forking";
+                        it daemonizes, pass --forking, or --keep-daemons to leave daemons running";
             self.report(&Report::Warning(text.into()));
         }
     }
@@ -332,7 +333,9 @@ impl<'a> Supervisor<'a> {
             self.replace_sentinel(None)?.dismiss();
         }
         // A list can miss a process that is forking, but a subreaper without children is certain.
-        (!self.reap() && self.tree.is_empty()).then_some(status)
+        // Daemons that are kept remain its children, so then the list must do.
+        let awaits_children = self.reap() && !self.policy.keep_daemons;
+        (!awaits_children && self.tree.is_empty()).then_some(status)
     }
 
     fn sleep_time(&self) -> Duration {

@@ -25,6 +25,7 @@ pub struct Process {
     pub pid: Pid,
     pub parent: Pid,
     pub group: Option<Pid>,
+    session: u64,
     start_time: u64,
     ignored_signals: u64,
 }
@@ -37,7 +38,14 @@ impl Process {
         let field = |number: usize| fields.get(number - 3)?.parse::<u64>().ok();
         let id = |number| Pid::from_raw(field(number)?.try_into().ok()?);
         let (start_time, ignored_signals) = (field(22)?, field(33)?);
-        Some(Process { pid, parent: id(4)?, group: id(5), start_time, ignored_signals })
+        Some(Process {
+            pid,
+            parent: id(4)?,
+            group: id(5),
+            session: field(6)?,
+            start_time,
+            ignored_signals,
+        })
     }
 
     fn read(entry: &fs::DirEntry) -> Option<Process> {
@@ -80,6 +88,8 @@ pub struct Tree {
     pub group: Option<Pid>,
     /// The sentinel, which is not part of the command.
     pub sentinel: Option<Pid>,
+    /// Leaves out the processes of other sessions.
+    pub excludes_daemons: bool,
     unrelated: HashSet<Identity>,
     /// Wrappers that were asked to end another user's process.
     relays: HashSet<Identity>,
@@ -101,7 +111,14 @@ impl Tree {
             return None;
         }
         let mut children: HashMap<Pid, Vec<Process>> = HashMap::new();
-        for process in fs::read_dir("/proc").ok()?.filter_map(|entry| Process::read(&entry.ok()?)) {
+        let entries = fs::read_dir("/proc").ok()?;
+        let mut all: Vec<Process> =
+            entries.filter_map(|entry| Process::read(&entry.ok()?)).collect();
+        if self.excludes_daemons {
+            let session = all.iter().find(|process| process.pid == getpid())?.session;
+            all.retain(|process| process.session == session);
+        }
+        for process in all {
             if Some(process.pid) != self.sentinel && !self.unrelated.contains(&process.identity()) {
                 children.entry(process.parent).or_default().push(process);
             }

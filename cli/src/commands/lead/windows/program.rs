@@ -3,7 +3,7 @@
 use std::ffi::{OsStr, OsString};
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 use std::{env, io};
 
 use cluster_gossip::Lead;
@@ -14,6 +14,7 @@ use super::system::{Tree, now};
 use crate::commands::lead::health::Health;
 use crate::commands::lead::job::Job;
 use crate::commands::lead::log::Log;
+use crate::commands::lead::reminder::{Reminder, SLOW_STOP, slow_stop_warning};
 use crate::commands::lead::schedule::{Cause, LEFTOVER_TIMEOUT, Schedule};
 use crate::failure::{Failure, Outcome};
 
@@ -86,6 +87,7 @@ pub fn run(job: &Job, lead: Lead, signals: &mut Signals, log: &mut Log) -> io::R
     }
     let mut health = Health::new(&job.health, term, tree.pid() as i32);
     let mut run = Run { tree, cause: None, kill_at: Duration::MAX };
+    let mut slow_stop: Option<Reminder> = None;
     loop {
         // Read before the deadlines, so that a kill by the guard is not taken for a normal exit.
         let status = run.tree.status()?;
@@ -99,6 +101,12 @@ pub fn run(job: &Job, lead: Lead, signals: &mut Signals, log: &mut Log) -> io::R
         guard.set_deadline(deadlines.kill.min(run.kill_at));
         if signals.take() {
             run.stop(Cause::Signaled, timeout);
+            if timeout.is_none() {
+                slow_stop.get_or_insert_with(|| Reminder::after(SLOW_STOP));
+            }
+        }
+        if let Some(seconds) = slow_stop.as_mut().and_then(|it| it.take_due(Instant::now())) {
+            log.add("warning", Some(term), &slow_stop_warning(seconds));
         }
         match status {
             Some(status) if run.tree.is_empty()? => {
