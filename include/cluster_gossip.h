@@ -1924,6 +1924,10 @@ gossip_status gossip_leader(gossip_node node,
 // Flag of a job, for a try-acquire: the job ends after one term, or as soon as another member
 // leads. On a banned node it fails with GOSSIP_ERR_BANNED.
 #define GOSSIP_JOB_ONCE 1
+// Flag of a job: a failure of the work does not end it. The node logs the failure, releases the
+// lease, and campaigns again after a backoff of 1 s that doubles up to 30 s. It has no effect
+// together with GOSSIP_JOB_ONCE.
+#define GOSSIP_JOB_RETRY 2
 
 // Calls `work` on this thread whenever this node leads the election `name`.
 //
@@ -1931,7 +1935,7 @@ gossip_status gossip_leader(gossip_node node,
 // lifted. Returns GOSSIP_OK when the job is over: it was stopped, or the node has left or was
 // closed. The other arguments and errors are those of gossip_watch_job and gossip_term_wait.
 //
-// GOSSIP_ERR_FAILED if the work fails, unless its term was already lost; see gossip_term_failed.
+// GOSSIP_ERR_FAILED if a failure of the work ends the job; see gossip_term_failed.
 gossip_status gossip_run_as_leader(gossip_node node,
                                    const char *name,
                                    size_t name_len,
@@ -1951,7 +1955,7 @@ gossip_status gossip_run_as_leader(gossip_node node,
 //
 // - name, quorum, lease_ms: as in gossip_watch_leader. Prefer GOSSIP_QUORUM_AUTO.
 // - watchdog_ms: the term ends if gossip_term_progress is not called for this long; 0 for none.
-// - flags: 0 or GOSSIP_JOB_ONCE.
+// - flags: 0, GOSSIP_JOB_RETRY or GOSSIP_JOB_ONCE.
 //
 // The errors are those of gossip_watch_leader, but a job waits until a ban is lifted.
 gossip_status gossip_watch_job(gossip_node node,
@@ -1995,8 +1999,9 @@ gossip_status gossip_term_progress(gossip_watch watch, uint64_t term);
 
 // Reports that the work of a term has failed, and learns whether the job should go on.
 //
-// Canceled work often fails with an error of its own. So if the term was already lost, `message`
-// is logged and *goes_on is 1. Otherwise it is 0: free the watch, and pass the failure on.
+// `message` is always logged. *goes_on is 1 with GOSSIP_JOB_RETRY, and also if the term was
+// already lost, because canceled work often fails with an error of its own. Otherwise it is 0:
+// free the watch, and pass the failure on. Call this before gossip_term_done.
 gossip_status gossip_term_failed(gossip_watch watch,
                                  uint64_t term,
                                  const void *message,
@@ -2089,6 +2094,22 @@ gossip_status gossip_wait_saved(gossip_node node,
                                 int32_t timeout_ms,
                                 char *errbuf,
                                 size_t errbuf_len);
+
+// Reports that you ignore a shared value, because it has the wrong type or cannot be parsed.
+//
+// The node warns once per version, so you can call this on every read. The dashboard and the
+// metric shared_values_rejected show the problem until the value is replaced or deleted.
+//
+// - seq: that of the entry that you have read. The call does nothing if it is outdated.
+// - expected: completes "the application expects", for example "a port number".
+//
+// The errors are those of reading the value.
+gossip_status gossip_shared_reject(gossip_node node,
+                                   const char *key,
+                                   size_t key_len,
+                                   uint64_t seq,
+                                   const char *expected,
+                                   size_t expected_len);
 
 
 /* ---- messages: sent directly to the members that listen on a topic ---- */

@@ -234,6 +234,8 @@ package clustergossip
 // #cgo nocallback shim_unshare
 // #cgo noescape shim_wait_saved
 // #cgo nocallback shim_wait_saved
+// #cgo noescape shim_shared_reject
+// #cgo nocallback shim_shared_reject
 // #cgo noescape shim_listen_queue
 // #cgo nocallback shim_listen_queue
 // #cgo noescape shim_send
@@ -1099,6 +1101,13 @@ func gossip_unshare(node nodeID, key string) (uint64, error) {
 // Waits until the shared values that this node holds now are in its shared_file, and on disk.
 func gossip_wait_saved(node nodeID, timeoutMS int32) error {
 	result := C.shim_wait_saved(node.c(), C.int32_t(timeoutMS))
+	return failure(&result)
+}
+
+// Reports that you ignore a shared value, because it has the wrong type or cannot be parsed.
+func gossip_shared_reject(node nodeID, key string, seq uint64, expected string) error {
+	result := C.shim_shared_reject(node.c(), chars(key), C.size_t(len(key)), C.uint64_t(seq),
+		chars(expected), C.size_t(len(expected)))
 	return failure(&result)
 }
 

@@ -207,6 +207,11 @@ const leaderEnded = C.GOSSIP_LEADER_ENDED
 // leads. On a banned node it fails with GOSSIP_ERR_BANNED.
 const jobOnce = C.GOSSIP_JOB_ONCE
 
+// Flag of a job: a failure of the work does not end it. The node logs the failure, releases the
+// lease, and campaigns again after a backoff of 1 s that doubles up to 30 s. It has no effect
+// together with GOSSIP_JOB_ONCE.
+const jobRetry = C.GOSSIP_JOB_RETRY
+
 // Flag of gossip_share and gossip_share_plain: writes a default, which loses to every real write or
 // deletion of the key, earlier or later. Does nothing if the key has a value or was deleted. A node
 // that is not synced yet accepts the default, and writes it when it is. ttl_ms must be 0. *seq is 0

@@ -6,7 +6,10 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
+	"os"
 	"runtime"
+	"runtime/debug"
 	"time"
 )
 
@@ -21,6 +24,10 @@ type JobOptions struct {
 	Watchdog time.Duration
 	// Timeout limits each wait for an election, but not the work; 0 for no limit.
 	Timeout time.Duration
+	// Retry keeps the job running when its work fails or panics. The node logs the failure,
+	// releases the lease, and campaigns again after a backoff of 1 s that doubles up to 30 s.
+	// [Node.RunIfElected] ignores it.
+	Retry bool
 }
 
 // RunAsLeader calls work whenever this node leads the named election.
@@ -30,8 +37,8 @@ type JobOptions struct {
 // lifted.
 //
 // RunAsLeader returns nil when the node leaves or is closed, and an error that wraps that of ctx
-// when ctx is done. An error of work ends the call, unless the term was already lost: then it is
-// only logged. The other errors are those of [Node.Leading].
+// when ctx is done. An error of work is logged. It also ends the call, unless Retry is set or the
+// term was already lost. The other errors are those of [Node.Leading].
 func (n *Node) RunAsLeader(ctx context.Context, name string, options JobOptions,
 	work func(ctx context.Context, lead *Lead) error) error {
 	defer runtime.KeepAlive(n)
@@ -40,6 +47,9 @@ func (n *Node) RunAsLeader(ctx context.Context, name string, options JobOptions,
 		return err
 	}
 	defer id.free()
+	if options.Retry {
+		work = recovering(work)
+	}
 	for {
 		term, err := n.awaitTerm(ctx, id, options.Timeout)
 		if term == 0 || err != nil {
@@ -71,8 +81,25 @@ func (n *Node) RunIfElected(ctx context.Context, name string, options JobOptions
 	if term == 0 || err != nil {
 		return false, err
 	}
-	_, err = n.runTerm(ctx, id, term, work)
+	canceled, err := n.runTerm(ctx, id, term, work)
+	if err != nil && !canceled {
+		_, _ = gossip_term_failed(id, term, []byte(err.Error()))
+	}
 	return true, err
+}
+
+// recovering turns a panic of work into an error. Otherwise each replica would crash in turn.
+func recovering(work func(context.Context, *Lead) error) func(context.Context, *Lead) error {
+	return func(ctx context.Context, lead *Lead) (err error) {
+		defer func() {
+			if cause := recover(); cause != nil {
+				fmt.Fprintf(os.Stderr, "clustergossip: a leader job has panicked: %v\n%s", cause,
+					debug.Stack())
+				err = fmt.Errorf("panic: %v", cause)
+			}
+		}()
+		return work(ctx, lead)
+	}
 }
 
 // ReportProgress restarts the Watchdog of [JobOptions]. It does nothing after the term.
@@ -88,6 +115,9 @@ func (n *Node) watchJob(ctx context.Context, name string, options JobOptions, fl
 	election := LeaderOptions{cmp.Or(options.Quorum, QuorumAuto), options.Lease, options.Timeout}
 	if err := cmp.Or(election.check(), contextError(ctx)); err != nil {
 		return 0, err
+	}
+	if options.Retry {
+		flags |= jobRetry
 	}
 	id, err := gossip_watch_job(n.id, name, election.nativeQuorum(),
 		options.Lease, options.Watchdog, flags)

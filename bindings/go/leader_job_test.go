@@ -34,6 +34,24 @@ func TestJobCampaignsAgainUntilItFailsAsTheLeader(t *testing.T) {
 	untilLeader(t, node, "")
 }
 
+func TestRetriedJobSurvivesAPanic(t *testing.T) {
+	ctx, cancel := context.WithCancel(patient(t))
+	defer cancel()
+	options := steadyJob
+	options.Retry = true
+	runs := 0
+	err := open(t, nil).RunAsLeader(ctx, "cron", options, func(context.Context, *cg.Lead) error {
+		if runs++; runs == 1 {
+			panic("on purpose")
+		}
+		cancel()
+		return nil
+	})
+	if !errors.Is(err, context.Canceled) || runs != 2 {
+		t.Fatal(runs, err)
+	}
+}
+
 func TestJobSurvivesItsWatchdogAndEndsWithItsContext(t *testing.T) {
 	ctx, cancel := context.WithCancel(patient(t))
 	defer cancel()

@@ -5,6 +5,7 @@ package clustergossip
 import (
 	"context"
 	"errors"
+	"fmt"
 	"runtime"
 	"strings"
 )
@@ -71,6 +72,7 @@ func SharedValue[T Plain](n *Node, key string, fallback T) (T, error) {
 		if value, err := As[T](entry.Value); err == nil {
 			return value, nil
 		}
+		_ = gossip_shared_reject(n.id, key, entry.Seq, fmt.Sprintf("%T", fallback))
 	}
 	if errors.Is(err, ErrNotReady) {
 		err = nil

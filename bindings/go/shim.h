@@ -1433,6 +1433,17 @@ static inline shim_result shim_wait_saved(gossip_node node, int32_t timeout_ms)
     return result;
 }
 
+static inline shim_result shim_shared_reject(gossip_node node, const char *key, size_t key_len,
+    uint64_t seq, const char *expected, size_t expected_len)
+{
+    shim_result result = {0};
+    if (result.status == GOSSIP_OK) {
+        result.status = gossip_shared_reject(node, key, key_len, seq, expected, expected_len);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
+    return result;
+}
+
 static inline shim_result shim_listen_queue(gossip_node node, const char *topic, size_t topic_len,
     uint32_t flags, gossip_queue queue, uint64_t tag, gossip_sub *out)
 {

@@ -40,6 +40,23 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.instance }} campaigns in an election that has no leader"
+      - alert: GossipJobFailing
+        expr: increase(cluster_gossip_job_failures_total[10m]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "a leader job has failed on {{ $labels.instance }}"
+      - alert: GossipJobEnded
+        expr: cluster_gossip_jobs_ended > 0
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} no longer runs a leader job, because it has failed"
+      - alert: GossipSharedValueRejected
+        expr: cluster_gossip_shared_values_rejected > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} ignores a shared value that it cannot use"
       - alert: GossipPathBlocked
         expr: cluster_gossip_path_faults > 0
         for: 5m

@@ -18,16 +18,23 @@ use crate::runtime::host::clock;
 /// leads. On a banned node it fails with GOSSIP_ERR_BANNED.
 pub const GOSSIP_JOB_ONCE: u32 = 1;
 
+/// Flag of a job: a failure of the work does not end it. The node logs the failure, releases the
+/// lease, and campaigns again after a backoff of 1 s that doubles up to 30 s. It has no effect
+/// together with GOSSIP_JOB_ONCE.
+pub const GOSSIP_JOB_RETRY: u32 = 2;
+
 fn options(quorum: usize, lease_ms: i32, watchdog_ms: i64, flags: u32) -> Result<JobOptions> {
     let watchdog = u64::try_from(watchdog_ms).map_err(|_| {
         invalid(format!(
             "the watchdog timeout is {watchdog_ms} ms; it must be positive, or 0 for none"
         ))
     })?;
+    let flags = input::flags(flags, GOSSIP_JOB_ONCE | GOSSIP_JOB_RETRY)?;
     Ok(JobOptions {
         election: election(quorum, lease_ms)?,
         watchdog: (watchdog > 0).then(|| Duration::from_millis(watchdog)),
-        once: input::flags(flags, GOSSIP_JOB_ONCE)? != 0,
+        once: flags & GOSSIP_JOB_ONCE != 0,
+        retry: flags & GOSSIP_JOB_RETRY != 0,
     })
 }
 
@@ -37,7 +44,7 @@ fn options(quorum: usize, lease_ms: i32, watchdog_ms: i64, flags: u32) -> Result
 /// lifted. Returns GOSSIP_OK when the job is over: it was stopped, or the node has left or was
 /// closed. The other arguments and errors are those of gossip_watch_job and gossip_term_wait.
 ///
-/// GOSSIP_ERR_FAILED if the work fails, unless its term was already lost; see gossip_term_failed.
+/// GOSSIP_ERR_FAILED if a failure of the work ends the job; see gossip_term_failed.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn gossip_run_as_leader(
     node: gossip_node,
@@ -80,7 +87,7 @@ pub unsafe extern "C" fn gossip_run_as_leader(
 ///
 /// - name, quorum, lease_ms: as in gossip_watch_leader. Prefer GOSSIP_QUORUM_AUTO.
 /// - watchdog_ms: the term ends if gossip_term_progress is not called for this long; 0 for none.
-/// - flags: 0 or GOSSIP_JOB_ONCE.
+/// - flags: 0, GOSSIP_JOB_RETRY or GOSSIP_JOB_ONCE.
 ///
 /// The errors are those of gossip_watch_leader, but a job waits until a ban is lifted.
 #[unsafe(no_mangle)]
@@ -176,8 +183,9 @@ pub extern "C" fn gossip_term_progress(watch: gossip_watch, term: u64) -> gossip
 
 /// Reports that the work of a term has failed, and learns whether the job should go on.
 ///
-/// Canceled work often fails with an error of its own. So if the term was already lost, `message`
-/// is logged and *goes_on is 1. Otherwise it is 0: free the watch, and pass the failure on.
+/// `message` is always logged. *goes_on is 1 with GOSSIP_JOB_RETRY, and also if the term was
+/// already lost, because canceled work often fails with an error of its own. Otherwise it is 0:
+/// free the watch, and pass the failure on. Call this before gossip_term_done.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn gossip_term_failed(
     watch: gossip_watch,
@@ -190,7 +198,7 @@ pub unsafe extern "C" fn gossip_term_failed(
         // SAFETY: the caller passes a place for the result, and message_len bytes.
         let (place, message) = unsafe { (out(goes_on)?, bytes("message", message, message_len)?) };
         let ((object, node), message) = (find(watch)?, String::from_utf8_lossy(message));
-        place.put(node.node.excuse_failure(object.watch.seat()?, term, &message).into());
+        place.put(node.node.report_failure(object.watch.seat()?, term, &message).into());
         Ok(())
     })
 }

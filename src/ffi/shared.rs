@@ -6,9 +6,11 @@ use super::objects::NodeObject;
 use super::state::{plain, set_options};
 use super::types::{gossip_node, gossip_status};
 use crate::error::Result;
-use crate::ffi::support::guard::{guard_err, guard_err_quick};
+use crate::ffi::support::guard::{guard, guard_err, guard_err_quick};
 use crate::ffi::support::handle;
-use crate::ffi::support::input::{SHORT_TEXT_MAX, bytes, key, optional_text, timeout};
+use crate::ffi::support::input::{
+    SETTINGS_MAX, SHORT_TEXT_MAX, bytes, key, optional_text, sized_text, timeout,
+};
 use crate::runtime::api::node::Node;
 use crate::wire::value;
 
@@ -149,4 +151,32 @@ pub unsafe extern "C" fn gossip_wait_saved(
             handle::get::<NodeObject>(node.id)?.node.wait_saved(timeout(timeout_ms)?)
         })
     }
+}
+
+/// Reports that you ignore a shared value, because it has the wrong type or cannot be parsed.
+///
+/// The node warns once per version, so you can call this on every read. The dashboard and the
+/// metric shared_values_rejected show the problem until the value is replaced or deleted.
+///
+/// - seq: that of the entry that you have read. The call does nothing if it is outdated.
+/// - expected: completes "the application expects", for example "a port number".
+///
+/// The errors are those of reading the value.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn gossip_shared_reject(
+    node: gossip_node,
+    key: *const c_char,
+    key_len: usize,
+    seq: u64,
+    expected: *const c_char,
+    expected_len: usize,
+) -> gossip_status {
+    guard(|| {
+        let node = handle::get::<NodeObject>(node.id)?;
+        // SAFETY: the caller passes a key as its length says, or with a NUL.
+        let key = unsafe { self::key(key, key_len, false) }?;
+        // SAFETY: the same holds for this text.
+        let expected = unsafe { sized_text("expected", expected, expected_len, SETTINGS_MAX) }?;
+        node.node.reject_shared(key, seq, expected)
+    })
 }

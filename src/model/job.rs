@@ -21,6 +21,8 @@ pub struct JobOptions {
     pub watchdog: Option<Duration>,
     /// See [`JobOptions::once()`].
     pub once: bool,
+    /// See [`JobOptions::retry()`].
+    pub retry: bool,
 }
 
 impl Default for JobOptions {
@@ -31,7 +33,7 @@ impl Default for JobOptions {
 
 impl From<LeaderOptions> for JobOptions {
     fn from(election: LeaderOptions) -> JobOptions {
-        JobOptions { election, watchdog: None, once: false }
+        JobOptions { election, watchdog: None, once: false, retry: false }
     }
 }
 
@@ -57,6 +59,14 @@ impl JobOptions {
     /// the node does not campaign again until the work has returned. Zero disables the watchdog.
     pub fn watchdog(mut self, timeout: Duration) -> JobOptions {
         self.watchdog = Some(timeout);
+        self
+    }
+
+    /// Keeps the job running when its work fails or panics. The node logs the failure, releases the
+    /// lease, and campaigns again after a backoff of 1 s that doubles up to 30 s. A try-acquire
+    /// ignores this option.
+    pub fn retry(mut self) -> JobOptions {
+        self.retry = true;
         self
     }
 

@@ -8,9 +8,12 @@ use crate::lock::Mutex;
 
 /// The causes that are published. The others are expected during routine operations, such as a
 /// silent seed, or already follow from the member list.
-const CAUSES: [&str; 23] = [
+const CAUSES: &[&str] = &[
     "bans",
     "cluster",
+    "job_ended",
+    "job_failed",
+    "job_returned",
     "journal_limit",
     "key",
     "keys_file",
@@ -27,6 +30,7 @@ const CAUSES: [&str; 23] = [
     "resources",
     "sealed",
     "shared_file",
+    "shared_value",
     "slow_listener",
     "stalled_receiver",
     "test_cut",
@@ -37,6 +41,11 @@ const CAUSES: [&str; 23] = [
 /// Maximum number of characters of a message, so that a few of them fit in a datagram.
 const TEXT_MAX: usize = 400;
 
+/// At most `chars_max` characters of a text, without line breaks or other control characters.
+pub(super) fn one_line(text: &str, chars_max: usize) -> String {
+    text.chars().map(|c| if c.is_control() { ' ' } else { c }).take(chars_max).collect()
+}
+
 /// One message per cause. No other lock is taken under this one.
 #[derive(Default)]
 pub(crate) struct Alerts(Mutex<BTreeMap<&'static str, String>>);
@@ -45,8 +54,7 @@ impl Alerts {
     /// Keeps a message as one line, unless its cause already has one or is not published.
     pub(crate) fn raise(&self, cause: &str, text: &str) {
         if let Some(cause) = CAUSES.iter().find(|known| **known == cause) {
-            let line = text.chars().map(|c| if c.is_control() { ' ' } else { c }).take(TEXT_MAX);
-            self.0.lock().entry(cause).or_insert_with(|| line.collect());
+            self.0.lock().entry(cause).or_insert_with(|| one_line(text, TEXT_MAX));
         }
     }
 

@@ -24,6 +24,7 @@ pub mod merge;
 pub mod messages;
 pub(crate) mod news;
 mod owners;
+mod rejected;
 mod roster;
 pub mod shared;
 pub mod statistics;
@@ -88,6 +89,8 @@ pub struct Store {
     /// The subscriptions.
     pub hub: hub::Hub,
     pub(crate) alerts: alerts::Alerts,
+    pub(crate) job_failures: leaders::failures::JobFailures,
+    rejected: rejected::Rejected,
     checks: consensus::Checks,
     announcements: announced::Tickets,
     /// The watches for goals that have no result yet, by their ids.
@@ -144,6 +147,8 @@ impl Store {
             news: hub.journals().news.clone(),
             hub,
             alerts: alerts::Alerts::default(),
+            job_failures: leaders::failures::JobFailures::default(),
+            rejected: rejected::Rejected::default(),
             checks: consensus::Checks::default(),
             announcements: announced::Tickets::default(),
             goals: Mutex::default(),

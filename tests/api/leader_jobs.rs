@@ -61,6 +61,84 @@ fn job_campaigns_again_until_its_work_fails_as_the_leader() {
     assert!(node.elections().unwrap().is_empty());
 }
 
+fn metric(node: &Node, name: &str) -> u64 {
+    node.metrics().unwrap().get(name).unwrap()
+}
+
+fn until_published(node: &Node, text: &str) {
+    until(text, || {
+        let entries = node.get("cluster:warnings").unwrap();
+        entries.iter().any(|entry| format!("{:?}", entry.value()).contains(text))
+    });
+}
+
+#[test]
+fn job_that_a_failure_has_ended_is_reported_until_it_starts_again() {
+    let [node] = cluster();
+    let fail = |_: Lead<'_>| Err(Box::<dyn std::error::Error>::from("database\nis down"));
+    node.run_as_leader("job", unvoted(), fail).unwrap_err();
+    assert_eq!([metric(&node, "job_failures"), metric(&node, "jobs_ended")], [1, 1]);
+    until_published(&node, "no longer runs the job: database is down");
+    let _job = node.leader_job("job", unvoted()).unwrap();
+    assert_eq!(metric(&node, "jobs_ended"), 0);
+}
+
+#[test]
+fn retried_job_survives_a_panic_and_an_error_while_it_stops() {
+    let [node] = cluster();
+    let job = node.leader_job("job", unvoted().retry()).unwrap();
+    let mut runs = 0;
+    let result = job.run(|_| {
+        runs += 1;
+        assert!(runs > 1, "on purpose");
+        job.stop();
+        Err(Box::<dyn std::error::Error>::from("query aborted"))
+    });
+    assert!(result.is_ok() && runs == 2);
+    assert_eq!([metric(&node, "job_failures"), metric(&node, "jobs_ended")], [1, 0]);
+    until_published(&node, "is retried in 1 s: panic: on purpose");
+}
+
+#[tokio::test]
+async fn retried_async_job_survives_a_panic() {
+    let [node] = cluster();
+    let mut runs = 0;
+    let work = async |_: Lead<'_>| {
+        runs += 1;
+        assert!(runs > 1, "on purpose");
+        node.leave_nowait()
+    };
+    node.run_as_leader_async("job", unvoted().retry(), work).await.unwrap();
+    assert_eq!(runs, 2);
+}
+
+#[test]
+fn node_that_backs_off_hands_the_job_over() {
+    let [a, b] = cluster();
+    let first = a.leader_job("job", unvoted().retry()).unwrap();
+    let lead = term(&first);
+    until_leader_is(&b, &a);
+    let second = b.leader_job("job", unvoted().retry()).unwrap();
+    // Reaches the longest backoff, so that it cannot end during the test.
+    assert!((0..6).all(|_| first.report_failure(lead, "broken")));
+    assert_eq!(first.next_term(NOW).unwrap_err().kind(), ErrorKind::Timeout);
+    assert!(term(&second).term() > lead.term());
+    drop(second);
+    until("the node explains the vacancy", || {
+        first.next_term(NOW).unwrap_err().message().contains("waiting to be retried")
+    });
+}
+
+#[test]
+fn work_that_keeps_returning_immediately_causes_a_warning() {
+    let [node] = cluster();
+    let job = node.leader_job("job", unvoted()).unwrap();
+    for _ in 0..10 {
+        assert!(term(&job).is_held());
+    }
+    until_published(&node, "job_returned");
+}
+
 #[test]
 fn failure_after_a_lost_term_does_not_end_the_job() {
     let ([node], mut runs) = (cluster(), 0);

@@ -184,7 +184,7 @@ TEST(job_ends_at_a_failure_unless_its_term_was_lost) {
     CHECK_EQ(runs, 2);
     CHECK_REFUSED(run(node, 0, 0, 0, NULL, NULL), GOSSIP_ERR_INVALID_ARGUMENT, "work");
     CHECK_REFUSED(run(node, 0, -5, 0, fail_third_run, &runs), GOSSIP_ERR_INVALID_ARGUMENT, "-5");
-    CHECK_REFUSED(run(node, 0, 0, 2, fail_third_run, &runs), GOSSIP_ERR_INVALID_ARGUMENT, "flags");
+    CHECK_REFUSED(run(node, 0, 0, 4, fail_third_run, &runs), GOSSIP_ERR_INVALID_ARGUMENT, "flags");
     CHECK_OK(gossip_close(node));
 }
 

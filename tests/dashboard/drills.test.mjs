@@ -234,6 +234,21 @@ describe("drills", { concurrency: 4 }, () => {
     campaign(a, "billing");
   });
 
+  test("failing leader job and mistyped flag", async (t) => {
+    const lab = new Lab(browser);
+    t.after(() => lab.close());
+    const [node] = await lab.members(1);
+    await lab.open();
+    const fail = () => Promise.reject(new Error("<b>database</b> is down"));
+    await assert.rejects(node.runAsLeader("billing", { quorum: 0 }, fail));
+    await lab.shows(".finding", "has ended a leader job", "billing", "<b>database</b> is down");
+    await assert.rejects(node.runIfElected("nightly", { quorum: 0 }, fail));
+    await lab.shows(".finding", "leader job is failing", "nightly");
+    node.share("sale", "true");
+    node.sharedValue("sale", false);
+    await lab.shows(".finding", "shared value is ignored", "sale", "a string");
+  });
+
   test("dashboard that starts before its cluster", async (t) => {
     const lab = new Lab(browser);
     t.after(() => lab.close());

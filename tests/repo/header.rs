@@ -213,6 +213,7 @@ fn header_constants_match_library() {
     put("GOSSIP_SHARE_DEFAULT", ffi::shared::GOSSIP_SHARE_DEFAULT.into());
     put("GOSSIP_WAIT_TERM_END", ffi::node::GOSSIP_WAIT_TERM_END.into());
     put("GOSSIP_JOB_ONCE", ffi::leader_job::GOSSIP_JOB_ONCE.into());
+    put("GOSSIP_JOB_RETRY", ffi::leader_job::GOSSIP_JOB_RETRY.into());
     put("GOSSIP_READER_PLAIN", ffi::queue::GOSSIP_READER_PLAIN.into());
     put("GOSSIP_READER_TRACKED", ffi::queue::GOSSIP_READER_TRACKED.into());
     put("GOSSIP_READER_SERVING", ffi::queue::GOSSIP_READER_SERVING.into());

@@ -55,6 +55,7 @@ const ROOMS: [(&str, &[&str]); 3] = [
         &[
             "messages",
             "leaders",
+            "rejected",
             "roster",
             "owners",
             "goal",

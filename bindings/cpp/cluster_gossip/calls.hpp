@@ -1189,6 +1189,16 @@ gossip_wait_saved(gossip_node node, milliseconds timeout_ms, std::string *why = 
     return true;
 }
 
+/// Reports that you ignore a shared value, because it has the wrong type or cannot be parsed.
+inline result<void>
+gossip_shared_reject(gossip_node node, std::string_view key, std::uint64_t seq,
+        std::string_view expected) {
+    const auto status = CLUSTER_GOSSIP_C(gossip_shared_reject)(node, data(key), length(key), seq,
+        data(expected), length(expected));
+    if (status != GOSSIP_OK) return last_error(status);
+    return {};
+}
+
 /// Listens on a topic of 1 to 246 bytes until gossip_unsubscribe.
 inline result<gossip_sub>
 gossip_listen_queue(gossip_node node, std::string_view topic, std::uint32_t flags,

@@ -192,6 +192,7 @@
     X(gossip_share_plain) \
     X(gossip_unshare) \
     X(gossip_wait_saved) \
+    X(gossip_shared_reject) \
     X(gossip_listen_queue) \
     X(gossip_listen) \
     X(gossip_send) \

@@ -13,6 +13,9 @@ struct job_options {
     std::int64_t quorum = quorum_auto;  ///< or a fixed quorum; 0: no vote
     milliseconds lease{0};              ///< 500 ms to 60 s; 0 for 3 s
     milliseconds watchdog{0};  ///< ends a term without report_progress for this long; 0 for none
+    /// Keeps the job running when its work throws. The node logs the exception, releases the lease,
+    /// and campaigns again after a backoff of 1 s that doubles up to 30 s. Not for run_if_elected.
+    bool retry = false;
 };
 
 /// The work for one term. It must return promptly when leadership::wait_end returns true.
@@ -38,7 +41,8 @@ public:
 private:
     template <class N>
     friend class running_jobs;
-    leader_job(gossip_node owner, gossip_watch seat) : seat_(owner, seat) {}
+    leader_job(gossip_node owner, gossip_watch seat, bool retries)
+        : seat_(owner, seat), retries_(retries) {}
 
     /// Returns whether the work has run.
     result<bool> run_terms(const leader_work &work, milliseconds timeout,
@@ -60,16 +64,27 @@ private:
         try {
             work(lead);
         } catch (const std::exception &failure) {
-            const auto goes_on =
-                detail::c::gossip_term_failed(seat_.raw(), lead.term(), bytes_view(failure.what()));
-            if (!goes_on || *goes_on == 0) throw;
+            if (!report_failure(lead, failure.what())) throw;
+        } catch (...) {
+            // Thread cancellation unwinds without a C++ exception, and must not be stopped.
+            if (!std::current_exception()) throw;
+            if (!report_failure(lead, "an exception of an unknown type") || !retries_) throw;
         }
 #else
+        static_cast<void>(retries_);
         work(lead);
 #endif
     }
 
+    /// Returns whether the job goes on.
+    bool report_failure(const leadership &lead, const char *what) const {
+        const auto goes_on =
+            detail::c::gossip_term_failed(seat_.raw(), lead.term(), bytes_view(what));
+        return goes_on && *goes_on != 0;
+    }
+
     candidate seat_;
+    bool retries_;
 };
 
 /// Methods of node about leader jobs. N is node.
@@ -79,8 +94,8 @@ public:
     /// Calls `work` on this thread whenever this node leads, until the node leaves or is closed.
     ///
     /// Once the work has returned, the node releases the lease and campaigns again, also after a
-    /// ban is lifted. An exception of the work ends the call, unless the term was already lost:
-    /// then it is only logged.
+    /// ban is lifted. An exception of the work is logged. It also ends the call, unless
+    /// job_options::retry is set or the term was already lost.
     result<void> try_run_as_leader(std::string_view name, job_options how,
                                    const leader_work &work) {
         const auto job = watch_job(name, how, 0);
@@ -107,10 +122,11 @@ private:
     result<cluster_gossip::leader_job> watch_job(std::string_view name, job_options how,
                                                  std::uint32_t flags) {
         const gossip_node owner = static_cast<const N *>(this)->raw();
+        if (how.retry) flags |= GOSSIP_JOB_RETRY;
         return detail::then(
             detail::c::gossip_watch_job(owner, name, detail::c_quorum(how.quorum),
                                         how.lease.count(), how.watchdog.count(), flags),
-            [&](auto seat) { return cluster_gossip::leader_job(owner, seat); });
+            [&](auto seat) { return cluster_gossip::leader_job(owner, seat, how.retry); });
     }
 };
 

@@ -129,7 +129,13 @@ public:
         if (!found || !*found) return T(fallback);
         using stored = std::conditional_t<std::is_arithmetic_v<T>, T, std::string_view>;
         const auto typed = (*found)->template try_as<stored>();
-        return typed ? T(*typed) : T(fallback);
+        if (typed) return T(*typed);
+        const char *expected = "a string";
+        if (std::is_arithmetic_v<T>) expected = "a number that fits its type";
+        if (std::is_same_v<T, bool>) expected = "a boolean";
+        const auto seq = (*found)->sequence_number();
+        static_cast<void>(detail::c::gossip_shared_reject(self(), key, seq, expected));
+        return T(fallback);
     }
     /// Reads the shared values whose keys begin with the prefix, ordered by key.
     result<entries> try_get_shared_prefix(std::string_view prefix) const {

@@ -18,5 +18,12 @@ namespace ClusterGossip
         /// null for no watchdog.
         /// </summary>
         public TimeSpan? Watchdog { get; set; }
+
+        /// <summary>
+        /// Keeps the job running when its work throws. The node logs the exception, releases the
+        /// lease, and campaigns again after a backoff of 1 s that doubles up to 30 s.
+        /// <see cref="Node.RunIfElectedAsync"/> ignores this option.
+        /// </summary>
+        public bool Retry { get; set; }
     }
 }

@@ -11,8 +11,8 @@ namespace ClusterGossip
         /// <summary>Runs a function whenever this node leads an election.</summary>
         /// <remarks>
         /// Once the work has completed, the node releases the lease and campaigns again, also after
-        /// a ban is lifted. An exception of the work ends the call, unless the term was already
-        /// lost: then it is only logged.
+        /// a ban is lifted. An exception of the work is logged. It also ends the call, unless
+        /// <see cref="LeaderJobOptions.Retry"/> is set or the term was already lost.
         /// </remarks>
         /// <param name="name">The name of the election: 1 to 242 bytes of UTF-8.</param>
         /// <param name="work">Runs on the thread pool, and must observe its token.</param>
@@ -26,7 +26,8 @@ namespace ClusterGossip
             CancellationToken cancellationToken = default)
         {
             _ = work ?? throw new ArgumentNullException(nameof(work));
-            using Watch job = WatchJob(name, options, 0);
+            uint flags = options?.Retry == true ? Constants.JobRetry : 0u;
+            using Watch job = WatchJob(name, options, flags);
             while (await NextTermAsync(job, null, cancellationToken).ConfigureAwait(false))
             {
                 using Leadership lead = new Leadership(job, false, cancellationToken);
@@ -38,7 +39,7 @@ namespace ClusterGossip
                 {
                     // The work has stopped as it was asked to.
                 }
-                catch (Exception error) when (job.Excuses(error))
+                catch (Exception error) when (job.ReportFailure(error))
                 {
                     // The library has logged it.
                 }
@@ -63,7 +64,16 @@ namespace ClusterGossip
                 return false;
             }
             using Leadership lead = new Leadership(job, false, cancellationToken);
-            await lead.RunAsync(work).ConfigureAwait(false);
+            try
+            {
+                await lead.RunAsync(work).ConfigureAwait(false);
+            }
+            catch (Exception error) when (
+                !(error is OperationCanceledException && lead.Token.IsCancellationRequested))
+            {
+                job.ReportFailure(error);
+                throw;
+            }
             return true;
         }
 

@@ -91,7 +91,16 @@ namespace ClusterGossip
             Codecs.CheckCanRead(typeof(T));
             int status = TryCalls.gossip_get(this, null, key, Constants.GetShared, out var found);
             Errors.Check(status == (int)GossipStatus.NotReady ? 0 : status);
-            return found?.Count == 1 && found[0].TryAs(out T value) ? value : defaultValue;
+            if (found?.Count != 1)
+            {
+                return defaultValue;
+            }
+            if (found[0].TryAs(out T value))
+            {
+                return value;
+            }
+            _ = TryCalls.gossip_shared_reject(this, key, found[0].Seq, typeof(T).Name);
+            return defaultValue;
         }
 
         /// <summary>Reads the shared values whose keys begin with a prefix, in order.</summary>

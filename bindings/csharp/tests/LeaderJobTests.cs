@@ -29,6 +29,28 @@ namespace ClusterGossip.Tests
             Check.Equal(null, node.Leader("job"));
         }
 
+        public async Task FailuresAreCountedAndOnlyARepeatingJobIsRetried()
+        {
+            Node node = Open();
+            LeaderJobOptions options = Steady;
+            options.Retry = true;
+            using CancellationTokenSource cancel = new CancellationTokenSource();
+            int runs = 0;
+            Task Work(Leadership lead, CancellationToken token)
+            {
+                if (++runs < 3)
+                {
+                    throw new FormatException();
+                }
+                cancel.Cancel();
+                return Task.CompletedTask;
+            }
+            await Check.ThrowsAsync<FormatException>(node.RunIfElectedAsync("job", Work, options));
+            await Check.ThrowsAsync<OperationCanceledException>(
+                InTime(node.RunAsLeaderAsync("job", Work, options, cancel.Token)));
+            Check.True(runs == 3 && node.Metrics()["job_failures"] == 2, "two runs have failed");
+        }
+
         public async Task CallersTokenStopsTheWorkBeforeTheLeaseIsReleased()
         {
             Node node = Open();

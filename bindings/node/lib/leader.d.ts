@@ -7,6 +7,11 @@ export interface LeaderOptions extends WaitOptions {
     lease?: number;
     /** Ends the term after this many milliseconds without `reportProgress`. */
     watchdog?: number;
+    /**
+     * Keeps `runAsLeader` running when the work fails. The node logs the error, releases the lease,
+     * and campaigns again after a backoff of 1 s that doubles up to 30 s.
+     */
+    retry?: boolean;
 }
 /** One term of leadership. */
 export interface Lead {
@@ -20,12 +25,10 @@ export interface Lead {
     readonly reportProgress: () => void;
 }
 export type Work<T = unknown> = (lead: Lead) => T | Promise<T>;
-type Campaign = LeaderOptions & {
-    once?: boolean;
-    single?: boolean;
-};
-/** Runs a job until it is over, or for one term if `single`. Returns its last term's result. */
-export declare function campaign<T>(node: number, name: string, how: Campaign, work: Work<T>): Promise<{
-    value?: T;
+/** `repeat` works in every term, `once` in one term unless another member leads, `wait` in one. */
+type Mode = "repeat" | "once" | "wait";
+/** Runs a job until it is over. A mode with a single term returns the work's result, if it ran. */
+export declare function campaign<T>(node: number, name: string, mode: Mode, options: LeaderOptions, work: Work<T>): Promise<{
+    value: T;
 } | undefined>;
 export {};

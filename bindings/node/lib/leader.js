@@ -37,56 +37,96 @@ Object.defineProperty(exports, "__esModule", { value: true });
 exports.campaign = campaign;
 // Runs work under a lease. The library decides when each term starts and ends.
 const node_events_1 = require("node:events");
+const node_util_1 = require("node:util");
+const changes_1 = require("./changes");
 const convert_1 = require("./convert");
 const errors_1 = require("./errors");
 const c = __importStar(require("./generated/calls"));
 const k = __importStar(require("./generated/constants"));
 const wait_1 = require("./wait");
-/** Runs a job until it is over, or for one term if `single`. Returns its last term's result. */
-async function campaign(node, name, how, work) {
-    const { quorum = "auto", lease = 0, watchdog = 0, timeout, signal, single = how.once } = how;
+/** Runs a job until it is over. A mode with a single term returns the work's result, if it ran. */
+async function campaign(node, name, mode, options, work) {
+    const { timeout, signal, retry } = (0, convert_1.named)(options);
     (0, convert_1.callable)(work, "the work");
-    const votes = quorum === "auto" ? k.QUORUM_AUTO : quorum;
-    const job = c.gossip_watch_job(node, name, votes, lease, watchdog, k.jobFlags(how));
-    const nextTerm = () => (0, wait_1.wait)(job, { timeout }, (flags) => c.gossip_term_wait(job, flags, 0));
-    let abort, term, last;
+    const job = startJob(node, name, mode, options);
+    let abortListener;
     try {
-        abort = signal && (0, node_events_1.addAbortListener)(signal, () => c.gossip_job_stop(job));
-        while ((term = await nextTerm()) && !signal?.aborted) {
-            const ended = new AbortController();
-            const lead = guardedLead(node, job, term, ended);
-            last = {};
+        abortListener = signal && (0, node_events_1.addAbortListener)(signal, () => c.gossip_job_stop(job));
+        while (true) {
+            // This also releases the lease of the previous term.
+            const term = await (0, wait_1.wait)(job, { timeout }, (flags) => c.gossip_term_wait(job, flags, 0));
+            if (!term || signal?.aborted)
+                return undefined;
+            const termEnd = new AbortController();
+            const lead = createLead(node, job, term, termEnd);
             try {
-                last.value = await work(lead);
-                if (single)
-                    break;
+                const value = await work(lead);
+                if (mode !== "repeat")
+                    return { value };
             }
             catch (error) {
-                const isCanceled = !lead.remaining() && error?.name === "AbortError";
-                if (single || (!isCanceled && !c.gossip_term_failed(job, term, String(error))))
+                if (mode === "wait")
                     throw error;
+                if (isCancellation(error, lead)) {
+                    if (mode === "once")
+                        throw error;
+                    continue;
+                }
+                if (!reportFailure(job, term, error))
+                    throw error;
+                // The library's warning has no stack trace, and no caller gets this error.
+                if (retry)
+                    (0, changes_1.warn)(error);
             }
             finally {
-                ended.abort();
+                termEnd.abort();
             }
         }
-        return last;
     }
     finally {
-        abort?.[Symbol.dispose]();
+        abortListener?.[Symbol.dispose]();
         c.gossip_watch_free(job);
     }
 }
-function guardedLead(node, job, term, ended) {
-    const remaining = () => {
+function startJob(node, name, mode, options) {
+    const { quorum = "auto", lease = 0, watchdog = 0, retry } = options;
+    const votes = quorum === "auto" ? k.QUORUM_AUTO : quorum;
+    const flags = k.jobFlags({ once: mode === "once", retry });
+    return c.gossip_watch_job(node, name, votes, lease, watchdog, flags);
+}
+/** Whether the work has stopped because it was asked to. */
+function isCancellation(error, lead) {
+    return lead.remaining() === 0 && error?.name === "AbortError";
+}
+/** Logs a failure of the work, and returns whether the job goes on. */
+function reportFailure(job, term, error) {
+    // Anything can be thrown, and Buffer accepts text that is not valid Unicode.
+    const message = Buffer.from(error instanceof Error ? String(error) : (0, node_util_1.inspect)(error));
+    return Boolean((0, errors_1.attempt)(() => c.gossip_term_failed(job, term, message), "CLOSED"));
+}
+/** Creates the work's view of a term, and aborts `termEnd` when the term ends. */
+function createLead(node, job, term, termEnd) {
+    const { signal } = termEnd;
+    const abort = () => termEnd.abort();
+    function remaining() {
         const lease = (0, errors_1.attempt)(() => c.gossip_leads(job), "CLOSED");
-        return lease?.[0] === term ? lease[1] : 0;
-    };
+        if (!lease)
+            return 0;
+        const [currentTerm, milliseconds] = lease;
+        return currentTerm === term ? milliseconds : 0;
+    }
+    function reportProgress() {
+        (0, errors_1.attempt)(() => c.gossip_term_progress(job, term), "CLOSED");
+    }
     // A busy thread pool can delay the library's notification, so a timer watches the lease too.
-    const [{ signal }, end] = [ended, () => ended.abort()];
-    const check = () => (remaining() ? setTimeout(check, remaining()).unref() : end());
-    check();
-    (0, wait_1.waitFor)(node, k.WAIT_TERM_END, term, { signal }).then(end, end);
-    const reportProgress = () => (0, errors_1.attempt)(() => c.gossip_term_progress(job, term), "CLOSED");
+    function watchLease() {
+        const milliseconds = remaining();
+        if (milliseconds > 0)
+            setTimeout(watchLease, milliseconds).unref();
+        else
+            abort();
+    }
+    watchLease();
+    (0, wait_1.waitFor)(node, k.WAIT_TERM_END, term, { signal }).then(abort, abort);
     return { term, signal, remaining, reportProgress };
 }

@@ -83,18 +83,18 @@ class Node extends cluster_1.AttachedNode {
     }
     /** Runs `work` whenever this node leads. Resolves once the signal aborts or the node leaves. */
     async runAsLeader(name, options, work) {
-        await (0, leader_1.campaign)(this.handle, name, options, work);
+        await (0, leader_1.campaign)(this.handle, name, "repeat", options, work);
     }
     /** Runs `work` once, unless another member leads. Resolves to whether it ran. */
     async runIfElected(name, options, work) {
-        const ran = await (0, leader_1.campaign)(this.handle, name, { ...(0, convert_1.named)(options), once: true }, work);
+        const ran = await (0, leader_1.campaign)(this.handle, name, "once", options, work);
         if (!ran)
             options.signal?.throwIfAborted();
         return ran !== undefined;
     }
     /** Waits until this node leads, runs `work` once, resigns, and returns the work's result. */
     async leading(name, options, work) {
-        const ran = await (0, leader_1.campaign)(this.handle, name, { ...(0, convert_1.named)(options), single: true }, work);
+        const ran = await (0, leader_1.campaign)(this.handle, name, "wait", options, work);
         if (ran)
             return ran.value;
         options.signal?.throwIfAborted();

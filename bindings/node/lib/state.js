@@ -75,7 +75,13 @@ class State extends methods_1.Methods {
     }
     /** Reads a shared value, or `fallback` if it is missing, has another type or is not synced. */
     sharedValue(key, fallback) {
-        return (0, values_1.valueOr)((0, errors_1.attempt)(() => this.getShared(key), "NOT_READY")?.value, fallback);
+        const entry = (0, errors_1.attempt)(() => this.getShared(key), "NOT_READY");
+        const value = entry && (0, values_1.asTypeOf)(entry.value, fallback);
+        if (entry && value === undefined) {
+            const expected = (0, convert_1.typeOf)(fallback);
+            (0, errors_1.attempt)(() => c.gossip_shared_reject(this.handle, key, entry.seq, expected), "NOT_READY");
+        }
+        return (value ?? fallback);
     }
     /** Appends to a journal that retains `keep` entries, and returns the new position. */
     append(key, value, options = {}) {

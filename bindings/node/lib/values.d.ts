@@ -15,5 +15,5 @@ export declare class Double {
 export declare function encode(value: Value): [kind: number, data: string | Uint8Array];
 export declare const narrow: (n: bigint) => number | bigint;
 export declare function decode(kind: number, n: bigint, at: number, typeUrl: string, raw: Buffer): Value;
-/** Returns the value if it has the type of `fallback`, or else `fallback`. Null matches all. */
-export declare function valueOr<T extends Value>(value: Value | undefined, fallback: T): T;
+/** Returns the value if it has the type of `example`, or else undefined. Null matches all types. */
+export declare function asTypeOf(value: Value, example: Value): Value | undefined;

@@ -37,7 +37,7 @@ Object.defineProperty(exports, "__esModule", { value: true });
 exports.narrow = exports.Double = exports.Any = void 0;
 exports.encode = encode;
 exports.decode = decode;
-exports.valueOr = valueOr;
+exports.asTypeOf = asTypeOf;
 // Converts between JavaScript values and the library's value kinds.
 const node_util_1 = require("node:util");
 const convert_1 = require("./convert");
@@ -113,10 +113,10 @@ function decode(kind, n, at, typeUrl, raw) {
     }
     return new Any(typeUrl, raw);
 }
-/** Returns the value if it has the type of `fallback`, or else `fallback`. Null matches all. */
-function valueOr(value, fallback) {
-    if (typeof fallback === "bigint" && Number.isInteger(value))
+/** Returns the value if it has the type of `example`, or else undefined. Null matches all types. */
+function asTypeOf(value, example) {
+    if (typeof example === "bigint" && Number.isInteger(value))
         return BigInt(value);
     const type = (of) => of instanceof Any || (0, convert_1.typeOf)(of);
-    return type(value) === type(fallback ?? value) ? (value ?? fallback) : fallback;
+    return type(value) === type(example ?? value) ? value : undefined;
 }

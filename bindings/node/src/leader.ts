@@ -1,6 +1,8 @@
 // Runs work under a lease. The library decides when each term starts and ends.
 import { addAbortListener } from "node:events";
-import { callable } from "./convert";
+import { inspect } from "node:util";
+import { warn } from "./changes";
+import { callable, named } from "./convert";
 import { attempt } from "./errors";
 import * as c from "./generated/calls";
 import * as k from "./generated/constants";
@@ -13,6 +15,11 @@ export interface LeaderOptions extends WaitOptions {
   lease?: number;
   /** Ends the term after this many milliseconds without `reportProgress`. */
   watchdog?: number;
+  /**
+   * Keeps `runAsLeader` running when the work fails. The node logs the error, releases the lease,
+   * and campaigns again after a backoff of 1 s that doubles up to 30 s.
+   */
+  retry?: boolean;
 }
 
 /** One term of leadership. */
@@ -28,49 +35,96 @@ export interface Lead {
 }
 
 export type Work<T = unknown> = (lead: Lead) => T | Promise<T>;
-type Campaign = LeaderOptions & { once?: boolean; single?: boolean };
 
-/** Runs a job until it is over, or for one term if `single`. Returns its last term's result. */
-export async function campaign<T>(node: number, name: string, how: Campaign, work: Work<T>) {
-  const { quorum = "auto", lease = 0, watchdog = 0, timeout, signal, single = how.once } = how;
+/** `repeat` works in every term, `once` in one term unless another member leads, `wait` in one. */
+type Mode = "repeat" | "once" | "wait";
+
+/** Runs a job until it is over. A mode with a single term returns the work's result, if it ran. */
+export async function campaign<T>(
+  node: number,
+  name: string,
+  mode: Mode,
+  options: LeaderOptions,
+  work: Work<T>,
+): Promise<{ value: T } | undefined> {
+  const { timeout, signal, retry } = named(options);
   callable(work, "the work");
-  const votes = quorum === "auto" ? k.QUORUM_AUTO : quorum;
-  const job = c.gossip_watch_job(node, name, votes, lease, watchdog, k.jobFlags(how));
-  const nextTerm = () => wait(job, { timeout }, (flags) => c.gossip_term_wait(job, flags, 0));
-  let abort, term, last: { value?: T } | undefined;
+  const job = startJob(node, name, mode, options);
+  let abortListener: Disposable | undefined;
   try {
-    abort = signal && addAbortListener(signal, () => c.gossip_job_stop(job));
-    while ((term = await nextTerm()) && !signal?.aborted) {
-      const ended = new AbortController();
-      const lead = guardedLead(node, job, term, ended);
-      last = {};
+    abortListener = signal && addAbortListener(signal, () => c.gossip_job_stop(job));
+    while (true) {
+      // This also releases the lease of the previous term.
+      const term = await wait(job, { timeout }, (flags) => c.gossip_term_wait(job, flags, 0));
+      if (!term || signal?.aborted) return undefined;
+
+      const termEnd = new AbortController();
+      const lead = createLead(node, job, term, termEnd);
       try {
-        last.value = await work(lead);
-        if (single) break;
+        const value = await work(lead);
+        if (mode !== "repeat") return { value };
       } catch (error) {
-        const isCanceled = !lead.remaining() && (error as Error | null)?.name === "AbortError";
-        if (single || (!isCanceled && !c.gossip_term_failed(job, term, String(error)))) throw error;
+        if (mode === "wait") throw error;
+        if (isCancellation(error, lead)) {
+          if (mode === "once") throw error;
+          continue;
+        }
+        if (!reportFailure(job, term, error)) throw error;
+        // The library's warning has no stack trace, and no caller gets this error.
+        if (retry) warn(error);
       } finally {
-        ended.abort();
+        termEnd.abort();
       }
     }
-    return last;
   } finally {
-    abort?.[Symbol.dispose]();
+    abortListener?.[Symbol.dispose]();
     c.gossip_watch_free(job);
   }
 }
 
-function guardedLead(node: number, job: number, term: bigint, ended: AbortController): Lead {
-  const remaining = () => {
+function startJob(node: number, name: string, mode: Mode, options: LeaderOptions): number {
+  const { quorum = "auto", lease = 0, watchdog = 0, retry } = options;
+  const votes = quorum === "auto" ? k.QUORUM_AUTO : quorum;
+  const flags = k.jobFlags({ once: mode === "once", retry });
+  return c.gossip_watch_job(node, name, votes, lease, watchdog, flags);
+}
+
+/** Whether the work has stopped because it was asked to. */
+function isCancellation(error: unknown, lead: Lead): boolean {
+  return lead.remaining() === 0 && (error as Error | null)?.name === "AbortError";
+}
+
+/** Logs a failure of the work, and returns whether the job goes on. */
+function reportFailure(job: number, term: bigint, error: unknown): boolean {
+  // Anything can be thrown, and Buffer accepts text that is not valid Unicode.
+  const message = Buffer.from(error instanceof Error ? String(error) : inspect(error));
+  return Boolean(attempt(() => c.gossip_term_failed(job, term, message), "CLOSED"));
+}
+
+/** Creates the work's view of a term, and aborts `termEnd` when the term ends. */
+function createLead(node: number, job: number, term: bigint, termEnd: AbortController): Lead {
+  const { signal } = termEnd;
+  const abort = () => termEnd.abort();
+
+  function remaining(): number {
     const lease = attempt(() => c.gossip_leads(job), "CLOSED");
-    return lease?.[0] === term ? lease[1] : 0;
-  };
+    if (!lease) return 0;
+    const [currentTerm, milliseconds] = lease;
+    return currentTerm === term ? milliseconds : 0;
+  }
+
+  function reportProgress(): void {
+    attempt(() => c.gossip_term_progress(job, term), "CLOSED");
+  }
+
   // A busy thread pool can delay the library's notification, so a timer watches the lease too.
-  const [{ signal }, end] = [ended, () => ended.abort()];
-  const check = () => (remaining() ? setTimeout(check, remaining()).unref() : end());
-  check();
-  waitFor(node, k.WAIT_TERM_END, term, { signal }).then(end, end);
-  const reportProgress = () => attempt(() => c.gossip_term_progress(job, term), "CLOSED");
+  function watchLease(): void {
+    const milliseconds = remaining();
+    if (milliseconds > 0) setTimeout(watchLease, milliseconds).unref();
+    else abort();
+  }
+
+  watchLease();
+  waitFor(node, k.WAIT_TERM_END, term, { signal }).then(abort, abort);
   return { term, signal, remaining, reportProgress };
 }

@@ -54,20 +54,20 @@ export class Node extends AttachedNode {
 
   /** Runs `work` whenever this node leads. Resolves once the signal aborts or the node leaves. */
   async runAsLeader(name: string, options: LeaderOptions, work: Work): Promise<void> {
-    await campaign(this.handle, name, options, work);
+    await campaign(this.handle, name, "repeat", options, work);
   }
 
   /** Runs `work` once, unless another member leads. Resolves to whether it ran. */
   async runIfElected(name: string, options: LeaderOptions, work: Work): Promise<boolean> {
-    const ran = await campaign(this.handle, name, { ...named(options), once: true }, work);
+    const ran = await campaign(this.handle, name, "once", options, work);
     if (!ran) options.signal?.throwIfAborted();
     return ran !== undefined;
   }
 
   /** Waits until this node leads, runs `work` once, resigns, and returns the work's result. */
   async leading<T>(name: string, options: LeaderOptions, work: Work<T>): Promise<T> {
-    const ran = await campaign(this.handle, name, { ...named(options), single: true }, work);
-    if (ran) return ran.value as T;
+    const ran = await campaign(this.handle, name, "wait", options, work);
+    if (ran) return ran.value;
     options.signal?.throwIfAborted();
     throw c.failure(this.closed ? k.ErrorCode.CLOSED : k.ErrorCode.LEFT);
   }

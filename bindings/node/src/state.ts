@@ -1,12 +1,12 @@
 import { isDeepStrictEqual } from "node:util";
 import { type Abortable, Changes } from "./changes";
-import { callable, choice, invalid, named } from "./convert";
+import { callable, choice, invalid, named, typeOf } from "./convert";
 import { attempt } from "./errors";
 import * as c from "./generated/calls";
 import * as k from "./generated/constants";
 import { Methods } from "./generated/methods";
 import type { Change, Entry } from "./generated/records";
-import { Any, encode, type Value, valueOr } from "./values";
+import { Any, asTypeOf, encode, type Value } from "./values";
 
 export interface WriteOptions extends k.SetFlags {
   /** Deletes the value after this many milliseconds. */
@@ -63,7 +63,13 @@ export class State extends Methods {
 
   /** Reads a shared value, or `fallback` if it is missing, has another type or is not synced. */
   sharedValue<T extends Value>(key: string, fallback: T): Widened<T> {
-    return valueOr(attempt(() => this.getShared(key), "NOT_READY")?.value, fallback) as Widened<T>;
+    const entry = attempt(() => this.getShared(key), "NOT_READY");
+    const value = entry && asTypeOf(entry.value, fallback);
+    if (entry && value === undefined) {
+      const expected = typeOf(fallback);
+      attempt(() => c.gossip_shared_reject(this.handle, key, entry.seq, expected), "NOT_READY");
+    }
+    return (value ?? fallback) as Widened<T>;
   }
 
   /** Appends to a journal that retains `keep` entries, and returns the new position. */

@@ -65,9 +65,9 @@ export function decode(kind: number, n: bigint, at: number, typeUrl: string, raw
   return new Any(typeUrl, raw);
 }
 
-/** Returns the value if it has the type of `fallback`, or else `fallback`. Null matches all. */
-export function valueOr<T extends Value>(value: Value | undefined, fallback: T): T {
-  if (typeof fallback === "bigint" && Number.isInteger(value)) return BigInt(value as number) as T;
+/** Returns the value if it has the type of `example`, or else undefined. Null matches all types. */
+export function asTypeOf(value: Value, example: Value): Value | undefined {
+  if (typeof example === "bigint" && Number.isInteger(value)) return BigInt(value as number);
   const type = (of: unknown) => of instanceof Any || typeOf(of);
-  return type(value) === type(fallback ?? value) ? ((value ?? fallback) as T) : fallback;
+  return type(value) === type(example ?? value) ? value : undefined;
 }

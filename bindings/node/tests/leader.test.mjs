@@ -33,6 +33,18 @@ test("a job campaigns again after its work returns, and ends when the work fails
   assert.equal(await node.runIfElected("job", NO_VOTE, () => {}), true);
 });
 
+test("failures are counted, and only a repeating job is retried", async (t) => {
+  const [node] = (await start(t)).nodes;
+  const stop = new AbortController();
+  const options = { ...NO_VOTE, retry: true, signal: stop.signal };
+  const fail = () => assert.fail("on purpose");
+  await assert.rejects(node.runIfElected("job", options, fail), /on purpose/);
+  await assert.rejects(node.leading("job", options, fail), /on purpose/);
+  const runs = [() => Promise.reject(Object.create(null)), () => stop.abort()];
+  await node.runAsLeader("job", options, () => runs.shift()());
+  assert.deepEqual([runs.length, node.metrics().job_failures], [0, 2]);
+});
+
 test("work may use the job's own signal", async (t) => {
   const [node] = (await start(t)).nodes;
   const stop = new AbortController();

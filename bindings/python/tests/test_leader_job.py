@@ -43,6 +43,39 @@ def test_job_campaigns_again_until_it_fails_as_the_leader(node: Node) -> None:
     assert node.leader("job") is None
 
 
+def test_failure_of_a_background_task_is_printed_without_a_log(node: Node, capfd: Any) -> None:
+    async def work(_: Lead) -> None:
+        raise ConnectionError("database is down")
+
+    with pytest.raises(ConnectionError):
+        asyncio.run(node.run_as_leader_async("job", work, **STEADY))
+    assert "database is down" in capfd.readouterr().err
+    assert node.metrics()["jobs_ended"] == 1
+
+
+def test_retry_survives_a_stray_cancellation_but_obeys_its_own(node: Node, caplog: Any) -> None:
+    terms = []
+
+    async def main() -> None:
+        async def work(lead: Lead) -> None:
+            terms.append(lead.term)
+            if len(terms) == 1:
+                raise asyncio.CancelledError
+            job.cancel()
+            try:
+                await asyncio.sleep(PATIENCE)
+            finally:
+                raise ConnectionError("cleanup failed")
+
+        job = asyncio.create_task(node.run_as_leader_async("job", work, retry=True, **STEADY))
+        await asyncio.wait([job], timeout=PATIENCE)
+        assert job.cancelled()
+
+    asyncio.run(main())
+    assert (len(terms), node.metrics()["job_failures"]) == (2, 1)
+    assert "cleanup failed" in caplog.text
+
+
 def test_hung_work_loses_its_term_is_logged_and_may_fail(node: Node) -> None:
     warnings: list[str] = []
     node.on_change(lambda change: warnings.append(change.text), kinds=cg.Kind.WARNING)

@@ -33,7 +33,7 @@ const ABOUT_STRANGERS: [[&str; 3]; 6] = [
 
 /// The same for warnings about the member itself.
 #[rustfmt::skip]
-const ABOUT_MEMBERS: [[&str; 3]; 16] = [
+const ABOUT_MEMBERS: &[[&str; 3]] = &[
     ["limit", "Writes fail at a limit", "Raise the named limit on all members, or store less."],
     ["refused", "Entries exceed a member's limit",
      "Use the same limits on all members, and then write the entry again or delete it."],
@@ -56,6 +56,13 @@ const ABOUT_MEMBERS: [[&str; 3]; 16] = [
      "Raise the limit (`ulimit -n`), or look for a leak in the application."],
     ["replayed", "Packets are rejected as replays",
      "Restart the named member if it was restored from a snapshot."],
+    ["shared_value", "A shared value is ignored",
+     "Write it again with `cluster-gossip share --type`, or delete it."],
+    ["job_failed", "A leader job is failing", "Fix the cause that the error names."],
+    ["job_ended", "A failure has ended a leader job",
+     "Restart these members, and set the job's retry option so that it recovers by itself."],
+    ["job_returned", "A leader job keeps returning immediately",
+     "Make its work run until the term ends."],
     ["leader_overrun", "A leader's work outlived its term",
      "Check for cancellation more often, or use a longer lease."],
     ["registry", "The registry is incomplete",
@@ -103,7 +110,7 @@ impl Published {
             named.any(|alive_for| *alive_for < age(entry))
         };
         let mut findings = Vec::new();
-        for row @ [kind, title, remedy] in ABOUT_STRANGERS.iter().chain(&ABOUT_MEMBERS) {
+        for row @ [kind, title, remedy] in ABOUT_STRANGERS.iter().chain(ABOUT_MEMBERS) {
             let mut reporters = BTreeMap::<&str, Vec<&str>>::new();
             for (text, entry) in self.of(kind) {
                 if !(ABOUT_STRANGERS.contains(row) && has_joined(text, entry)) {

@@ -43,6 +43,10 @@ impl PublishedAlerts {
         if let Some(error) = cx.store.save_failure() {
             cx.store.alerts.raise("shared_file", error.message());
         }
+        if let Some(warning) = cx.store.job_failures.ended_warning() {
+            cx.store.alerts.raise("job_ended", &warning);
+        }
+        cx.store.review_rejected_values(now);
         for (cause, text) in cx.store.alerts.take() {
             match self.current.get_mut(cause) {
                 Some(alert) if now.since(alert.written) < rewrite_after => alert.raised = now,

@@ -313,6 +313,8 @@ impl Engine {
             self.sync.awaits_journals(&self.cx).into(),
         ));
         all.extend(self.cx.store.message_readings());
+        all.extend(self.cx.store.job_failures.readings());
+        all.push(self.cx.store.rejected_values_reading());
         all
     }
 

@@ -1,7 +1,11 @@
 //! Jobs that run only on the leader, in the Rust API.
 
 use std::fmt::Display;
+use std::future::poll_fn;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::pin::pin;
 use std::sync::Arc;
+use std::task::Poll;
 use std::time::Duration;
 
 use crate::error::{Error, Result};
@@ -34,7 +38,7 @@ impl Node {
     /// # use cluster_gossip::{Config, Error, JobOptions, Node};
     /// # use std::time::Duration;
     /// # let node = Node::open(&Config::new())?;
-    /// node.run_as_leader("cron", JobOptions::new(), |lead| {
+    /// node.run_as_leader("cron", JobOptions::new().retry(), |lead| {
     ///     while !lead.wait_end(Some(Duration::from_secs(1))) {
     ///         println!("working in term {}", lead.term());
     ///     }
@@ -67,11 +71,8 @@ impl Node {
     ) -> std::result::Result<(), E> {
         let job = self.leader_job(name, options)?;
         while let Some(lead) = job.next_term_async().await? {
-            if let Some(Err(error)) = lead.run(work(lead)).await
-                && !self.excuse_failure(&job.seat, lead.term, &error.to_string())
-            {
-                return Err(error);
-            }
+            let outcome = catch_panic(async { lead.run(work(lead)).await.unwrap_or(Ok(())) }).await;
+            self.settle_run(&job.seat, lead.term, outcome)?;
         }
         Ok(())
     }
@@ -106,8 +107,8 @@ impl LeaderJob {
     /// The loop of [`Node::run_as_leader`]. The job is over when this returns.
     ///
     /// # Errors
-    /// The error of `work`, unless its term was already lost: that error is logged, and the node
-    /// campaigns again. Those of [`LeaderJob::next_term`].
+    /// The error of `work`, unless the job has [`JobOptions::retry()`] or the term was already
+    /// lost. Every such error is logged. Those of [`LeaderJob::next_term`].
     pub fn run<E: From<Error> + Display>(
         &self,
         mut work: impl FnMut(Lead<'_>) -> std::result::Result<(), E>,
@@ -139,6 +140,14 @@ impl LeaderJob {
         Ok(term.map(|term| Lead { candidate: &self.candidate, term }))
     }
 
+    /// For a loop that you write yourself: logs and counts a failure of the work, and starts the
+    /// backoff of [`JobOptions::retry()`]. Returns whether to take another term. If not, drop the
+    /// job and pass the error on.
+    #[must_use]
+    pub fn report_failure(&self, lead: Lead<'_>, error: impl Display) -> bool {
+        self.candidate.node.report_failure(&self.seat, lead.term, &error.to_string())
+    }
+
     /// Ends the job without waiting. The work sees the end of its term, but the lease is renewed
     /// until the work has returned.
     pub fn stop(&self) {
@@ -151,6 +160,16 @@ impl LeaderJob {
     pub fn abandon(self) {
         self.candidate.node.resign(&self.seat, true);
     }
+}
+
+/// [`catch_unwind`] for a future.
+async fn catch_panic<T>(future: impl Future<Output = T>) -> std::thread::Result<T> {
+    let mut future = pin!(future);
+    poll_fn(|cx| match catch_unwind(AssertUnwindSafe(|| future.as_mut().poll(cx))) {
+        Ok(poll) => poll.map(Ok),
+        Err(panic) => Poll::Ready(Err(panic)),
+    })
+    .await
 }
 
 /// Releases the lease even if the work panics while another thread keeps the job alive.

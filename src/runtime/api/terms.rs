@@ -2,6 +2,7 @@
 //! work, and report that it has returned.
 
 use std::fmt::Display;
+use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::time::Duration;
 
 use crate::error::{Error, Result, Status};
@@ -9,7 +10,8 @@ use crate::model::JobOptions;
 use crate::runtime::api::loops::Caller;
 use crate::runtime::api::node::Node;
 use crate::runtime::api::watch::Watch;
-use crate::runtime::host::{clock, worker};
+use crate::runtime::host::{clock, panics, worker};
+use crate::runtime::task::stderr;
 use crate::store::goal::Goal;
 use crate::store::leaders::Seat;
 
@@ -21,20 +23,37 @@ impl Node {
         self.watch_seat(Seat::for_job(id, name, options), options.election)
     }
 
-    /// Runs `work` in each term, until the job is over or the work fails as the leader.
+    /// Runs `work` in each term, until the job is over or a failure ends it.
     pub(crate) fn run_job<E: From<Error> + Display>(
         &self,
         seat: &Seat,
         mut work: impl FnMut(u64) -> std::result::Result<(), E>,
     ) -> std::result::Result<(), E> {
         while let Some(term) = self.next_term(seat, None, false)? {
-            if let Err(error) = work(term)
-                && !self.excuse_failure(seat, term, &error.to_string())
-            {
-                return Err(error);
-            }
+            self.settle_run(seat, term, catch_unwind(AssertUnwindSafe(|| work(term))))?;
         }
         Ok(())
+    }
+
+    /// Reports the error or panic of a run, and passes it on unless the job goes on.
+    pub(crate) fn settle_run<E: Display>(
+        &self,
+        seat: &Seat,
+        term: u64,
+        outcome: std::thread::Result<std::result::Result<(), E>>,
+    ) -> std::result::Result<(), E> {
+        match outcome {
+            Ok(Err(error)) if self.report_failure(seat, term, &error.to_string()) => Ok(()),
+            Ok(result) => result,
+            Err(panic) => {
+                let text = format!("panic: {}", panics::text(&*panic));
+                // Unlike an error, a panic is not excused by a lost term.
+                if self.report_failure(seat, term, &text) && seat.retries() {
+                    return Ok(());
+                }
+                resume_unwind(panic)
+            }
+        }
     }
 
     /// Waits until a term has ended. Every result but `Timeout` means that it has.
@@ -87,14 +106,19 @@ impl Node {
 
     /// Notes that the work of `term`, or of any term, has returned.
     pub(crate) fn finish_work(&self, seat: &Seat, term: Option<u64>) {
-        if let Ok(store) = self.store() {
-            store.finish_work(clock::now(), seat, term);
+        if let Ok(store) = self.store()
+            && let Some(warning) = store.finish_work(clock::now(), seat, term)
+        {
+            stderr::warn_if_unread(store, &warning);
         }
     }
 
-    /// Whether a job goes on although the work of `term` has failed with `error`.
-    pub(crate) fn excuse_failure(&self, seat: &Seat, term: u64, error: &str) -> bool {
-        self.store().is_ok_and(|store| store.excuse_failure(clock::now(), seat, term, error))
+    /// Reports that the work of `term` has failed with `error`. Returns whether the job goes on.
+    pub(crate) fn report_failure(&self, seat: &Seat, term: u64, error: &str) -> bool {
+        let Ok(store) = self.store() else { return false };
+        let report = store.report_job_failure(clock::now(), seat, term, error);
+        stderr::warn_if_unread(store, &report.text);
+        report.goes_on
     }
 
     /// Stops all jobs, and waits for their work, so that leaving can release their leases. Gives up

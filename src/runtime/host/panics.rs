@@ -57,7 +57,8 @@ pub fn print_none() {
     }));
 }
 
-fn text(payload: &(dyn Any + Send)) -> &str {
+/// The message of a panic.
+pub(crate) fn text(payload: &(dyn Any + Send)) -> &str {
     match (payload.downcast_ref::<&str>(), payload.downcast_ref::<String>()) {
         (Some(text), _) => text,
         (_, Some(text)) => text,

@@ -11,7 +11,7 @@ pub(crate) mod node_core;
 pub(crate) mod open;
 pub(crate) mod shared_file;
 pub(crate) mod state_file;
-mod stderr;
+pub(crate) mod stderr;
 pub(crate) mod tracer;
 pub(crate) mod wait;
 mod waiters;

@@ -5,12 +5,9 @@ use std::sync::Arc;
 use crate::error::{Result, Status, shown};
 use crate::model::event::{Level, leadership};
 use crate::store::Store;
-use crate::store::leaders::{Seat, leader_of};
+use crate::store::leaders::{Seat, TARGET, leader_of};
 use crate::store::news::News;
 use crate::time::Time;
-
-/// Part of the library that these log lines name.
-const TARGET: &str = "engine";
 
 impl Store {
     /// Starts the work of the current term. `Ok(None)`: the job is over. `None`: keep waiting.
@@ -43,32 +40,33 @@ impl Store {
             && leader_of(&self.candidates(now, &seat.name)).is_some_and(|it| !it.member.is_self)
     }
 
-    /// Notes that the work of `term`, or of any term, has returned.
-    pub fn finish_work(&self, now: Time, seat: &Seat, term: Option<u64>) {
+    /// Notes that the work of `term`, or of any term, has returned. Returns the warning that it has
+    /// logged if the work keeps returning immediately.
+    pub fn finish_work(&self, now: Time, seat: &Seat, term: Option<u64>) -> Option<String> {
         self.report_overrun(now, seat);
-        let has_changed = {
-            let work = &mut seat.state.lock().work;
-            (term.is_none() || term == work.running_term()) && work.finish()
-        };
+        let mut state = seat.state.lock();
+        if term.is_some() && term != state.work.running_term() {
+            return None;
+        }
+        let held = state.term();
+        let returns_early = state.work.record_return(now, held);
+        let has_changed = state.work.finish();
+        drop(state);
         if has_changed {
             self.on_intent_changed();
         }
+        returns_early.then(|| self.warn_of_short_runs(seat))
     }
 
-    /// Whether a job goes on although the work of `term` has failed; logs the failure if so.
-    ///
-    /// Canceled work often fails with an error of its own, such as an aborted query or a rejected
-    /// fencing token. That must not end the job at its first lost lease.
-    pub(crate) fn excuse_failure(&self, now: Time, seat: &Seat, term: u64, error: &str) -> bool {
-        let is_lost = seat.leads(|| now).is_ok_and(|lead| lead.is_none_or(|lead| lead.0 != term));
-        let goes_on = is_lost && seat.outlasts_bans() && !seat.state.lock().work.is_over();
-        if goes_on {
-            self.log(Level::Warn, TARGET, || {
-                let name = shown(&seat.name);
-                format!("the work for {name} failed after term {term} had ended: {error}")
-            });
-        }
-        goes_on
+    fn warn_of_short_runs(&self, seat: &Seat) -> String {
+        let text = format!(
+            "the work for {} keeps returning immediately, which releases the lease and starts it \
+             again; if it starts a scheduler, wait for the end of the term and then stop the \
+             scheduler",
+            shown(&seat.name)
+        );
+        self.warn("job_returned", Level::Warn, Status::InvalidArgument, TARGET, &text);
+        text
     }
 
     /// Cancels the work of a job for good. Its lease is renewed until the work has returned.
@@ -107,10 +105,14 @@ impl Store {
         self.all_seats().iter().filter(|seat| !seat.is_job()).for_each(|s| s.set_abandoned(true));
     }
 
-    /// Reports overruns, and wakes the callers whose attempt to acquire a lease has failed.
+    /// Reports overruns, ends backoffs, and wakes the callers whose attempt to acquire a lease has
+    /// failed.
     pub(crate) fn review_seats(&self, now: Time, steady: Time) {
         for seat in self.all_seats() {
             self.report_overrun(steady, &seat);
+            if seat.state.lock().work.history.end_backoff(steady) {
+                self.news.add(News::CANDIDATES);
+            }
             if self.is_beaten(now, &seat) {
                 // Decided here, because a short term may be over before the caller looks.
                 let mut state = seat.state.lock();

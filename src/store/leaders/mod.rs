@@ -1,6 +1,8 @@
 //! Elections as hosts read them: this node's seats, and the entries of all candidates. The engine
 //! decides who leads.
 
+pub(super) mod failures;
+mod history;
 mod jobs;
 mod work;
 
@@ -24,6 +26,9 @@ use crate::store::{SetRequest, Store};
 use crate::time::Time;
 use crate::wire::frame::COUNTER_LIMIT;
 use crate::wire::proto::cluster_gossip as proto;
+
+/// Part of the library that the log lines about jobs name.
+const TARGET: &str = "engine";
 
 const TYPE_URL: &str = "type.googleapis.com/cluster_gossip.Candidacy";
 
@@ -106,6 +111,10 @@ impl Seat {
     /// Whether this is a repeating job, which waits for a ban to be lifted instead of failing.
     pub fn outlasts_bans(&self) -> bool {
         self.state.lock().work.job.is_some_and(|job| !job.once)
+    }
+
+    pub(crate) fn retries(&self) -> bool {
+        self.state.lock().work.retries()
     }
 
     pub(crate) fn is_job(&self) -> bool {
@@ -244,6 +253,7 @@ impl Store {
     /// Tracks a seat until [`Store::end_seat`].
     pub(crate) fn add_seat(&self, seat: Arc<Seat>, lease: Duration) {
         seat.state.lock().lease = lease;
+        self.job_failures.forget_ended(&seat.name);
         self.seats.lock().push(seat);
     }
 

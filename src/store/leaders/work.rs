@@ -5,6 +5,7 @@
 use std::time::Duration;
 
 use crate::model::JobOptions;
+use crate::store::leaders::history::History;
 use crate::time::Time;
 
 /// What the application needs from the election right now.
@@ -21,10 +22,28 @@ pub enum Intent {
     Release,
 }
 
+/// What a failure of the work means for its job.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Failure {
+    /// The job campaigns again after this backoff.
+    Retried(Duration),
+    /// The term was already lost, so the job campaigns again. Canceled work often fails with an
+    /// error of its own, such as an aborted query or a rejected fencing token.
+    AfterTerm,
+    /// The job was stopping anyway.
+    WhileStopping,
+    /// The caller wanted only one term, and gets the error.
+    OnlyTerm,
+    /// The failure ends a job that was meant to keep running.
+    Fatal,
+}
+
 /// Work that was given a term and has not returned yet.
 #[derive(Clone, Copy, Debug)]
 struct Running {
     term: u64,
+    started_at: Time,
+    has_failed: bool,
     /// When the term ended; `Time::NEVER` while it lasts.
     ended_at: Time,
     is_overrun_reported: bool,
@@ -39,6 +58,7 @@ pub(super) struct Work {
     pub is_stopped: bool,
     /// The candidacy ends without a sign that the work has stopped.
     pub is_abandoned: bool,
+    pub history: History,
     running: Option<Running>,
     /// The last term whose job has returned.
     finished: Option<u64>,
@@ -55,6 +75,9 @@ impl Work {
 
     pub(super) fn intent(&mut self, now: Time, held: Option<u64>) -> Intent {
         let Some(term) = held else {
+            if self.history.is_backing_off() {
+                return Intent::Abstain("its job has failed, and is waiting to be retried");
+            }
             // A node whose application hangs must not win again, or the job would run nowhere.
             let is_busy = self.running.is_some() || self.stalled.is_some() || self.is_over();
             return match is_busy {
@@ -93,6 +116,10 @@ impl Work {
         self.job.is_some_and(|job| job.once)
     }
 
+    pub(super) fn retries(&self) -> bool {
+        self.job.is_some_and(|job| job.retry && !job.once)
+    }
+
     pub(super) fn running_term(&self) -> Option<u64> {
         self.running.map(|running| running.term)
     }
@@ -102,7 +129,13 @@ impl Work {
     }
 
     pub(super) fn start(&mut self, now: Time, term: u64) {
-        self.running = Some(Running { term, ended_at: Time::NEVER, is_overrun_reported: false });
+        self.running = Some(Running {
+            term,
+            started_at: now,
+            has_failed: false,
+            ended_at: Time::NEVER,
+            is_overrun_reported: false,
+        });
         self.progress = Some((term, now));
     }
 
@@ -110,6 +143,35 @@ impl Work {
         if self.running_term() == Some(term) && self.stalled.is_none() {
             self.progress = Some((term, now));
         }
+    }
+
+    /// Records that the work has failed. `is_lost`: its term had already ended.
+    pub(super) fn fail(&mut self, now: Time, is_lost: bool) -> Failure {
+        let mut run_time = Duration::ZERO;
+        if let Some(running) = &mut self.running {
+            running.has_failed = true;
+            run_time = now.since(running.started_at);
+        }
+        if self.is_stopped {
+            Failure::WhileStopping
+        } else if self.job.is_none_or(|job| job.once) {
+            Failure::OnlyTerm
+        } else if self.retries() {
+            Failure::Retried(self.history.back_off(now, run_time))
+        } else if is_lost {
+            Failure::AfterTerm
+        } else {
+            Failure::Fatal
+        }
+    }
+
+    /// Records that a job's work has returned. Returns whether to warn of short runs.
+    pub(super) fn record_return(&mut self, now: Time, held: Option<u64>) -> bool {
+        let Some(run) = self.running.filter(|run| self.job.is_some() && !run.has_failed) else {
+            return false;
+        };
+        let leads = held == Some(run.term) && self.may_use(run.term);
+        self.history.record_success(now, now.since(run.started_at), leads)
     }
 
     /// Notes that no work runs. Returns whether that changes the intent.
@@ -158,6 +220,31 @@ mod tests {
         work.finish();
         assert_eq!(work.intent(at(2), Some(7)), Intent::Release);
         assert!(matches!(work.intent(at(3), None), Intent::Abstain(_)));
+    }
+
+    #[test]
+    fn retried_job_releases_its_lease_and_abstains_during_the_backoff() {
+        let mut work = Work::new(Some(JobOptions::new().retry()));
+        work.start(at(0), 7);
+        assert_eq!(work.fail(at(0), false), Failure::Retried(SECOND));
+        assert_eq!(work.intent(at(0), Some(7)), LEAD);
+        work.record_return(at(0), Some(7));
+        work.finish();
+        assert_eq!(work.intent(at(0), Some(7)), Intent::Release);
+        assert!(!work.history.end_backoff(at(999)));
+        assert!(matches!(work.intent(at(999), None), Intent::Abstain(_)));
+        assert!(work.history.end_backoff(at(1000)));
+        assert_eq!(work.intent(at(1000), None), LEAD);
+        work.start(at(1000), 8);
+        assert_eq!(work.fail(at(1000), false), Failure::Retried(2 * SECOND));
+    }
+
+    #[test]
+    fn try_acquire_is_never_retried() {
+        let mut work = Work::new(Some(JobOptions::new().retry().once()));
+        work.start(at(0), 7);
+        assert_eq!(work.fail(at(0), false), Failure::OnlyTerm);
+        assert!(!work.retries());
     }
 
     #[test]

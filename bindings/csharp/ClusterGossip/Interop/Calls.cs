@@ -1040,6 +1040,16 @@ namespace ClusterGossip.Interop
             Errors.Check(status);
         }
 
+        /// <summary>
+        /// Reports that you ignore a shared value, because it has the wrong type or cannot be
+        /// parsed.
+        /// </summary>
+        internal static void gossip_shared_reject(Node node, string key, ulong seq, string expected)
+        {
+            int status = TryCalls.gossip_shared_reject(node, key, seq, expected);
+            Errors.Check(status);
+        }
+
         /// <summary>Listens on a topic of 1 to 246 bytes until gossip_unsubscribe.</summary>
         internal static ulong gossip_listen_queue(Node node, string topic, uint flags, ulong queue,
             ulong tag)
@@ -2751,6 +2761,25 @@ namespace ClusterGossip.Interop
             byte errbuf;
             int status;
             status = Native.gossip_wait_saved(node.NativeId, timeoutMs, &errbuf, (UIntPtr)1);
+            GC.KeepAlive(node);
+            return status;
+        }
+
+        [MethodImpl(MethodImplOptions.NoInlining)]
+        internal static int gossip_shared_reject(Node node, string key, ulong seq, string expected)
+        {
+            Scratch scratch = Scratch.Current;
+            Arguments.RefuseNull(key == null, nameof(key));
+            Bytes keyUtf8 = scratch.Encode(0, key, "the key", GossipStatus.InvalidKey);
+            Arguments.RefuseNull(expected == null, nameof(expected));
+            Bytes expectedUtf8 = scratch.Encode(1, expected, "the expected");
+            int status;
+            fixed (byte* keyAt = keyUtf8, expectedAt = expectedUtf8)
+            {
+                status = Native.gossip_shared_reject(node.NativeId, keyAt,
+                    (UIntPtr)(uint)keyUtf8.Length, seq, expectedAt,
+                    (UIntPtr)(uint)expectedUtf8.Length);
+            }
             GC.KeepAlive(node);
             return status;
         }

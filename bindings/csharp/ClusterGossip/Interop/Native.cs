@@ -255,6 +255,13 @@ namespace ClusterGossip.Interop
         internal const int JobOnce = 1;
 
         /// <summary>
+        /// Flag of a job: a failure of the work does not end it. The node logs the failure,
+        /// releases the lease, and campaigns again after a backoff of 1 s that doubles up to 30 s.
+        /// It has no effect together with GOSSIP_JOB_ONCE.
+        /// </summary>
+        internal const int JobRetry = 2;
+
+        /// <summary>
         /// Flag of gossip_share and gossip_share_plain: writes a default, which loses to every real
         /// write or deletion of the key, earlier or later. Does nothing if the key has a value or
         /// was deleted. A node that is not synced yet accepts the default, and writes it when it
@@ -1367,6 +1374,14 @@ namespace ClusterGossip.Interop
         [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
         internal static extern int gossip_wait_saved(
             ulong node, int timeoutMs, byte* errbuf, UIntPtr errbufLen);
+
+        /// <summary>
+        /// Reports that you ignore a shared value, because it has the wrong type or cannot be
+        /// parsed.
+        /// </summary>
+        [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
+        internal static extern int gossip_shared_reject(
+            ulong node, byte* key, UIntPtr keyLen, ulong seq, byte* expected, UIntPtr expectedLen);
 
         /// <summary>Listens on a topic of 1 to 246 bytes until gossip_unsubscribe.</summary>
         [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]

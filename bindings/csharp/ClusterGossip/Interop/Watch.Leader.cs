@@ -28,10 +28,13 @@ namespace ClusterGossip.Interop
         internal void ReportProgress(ulong term) =>
             _ = Native.gossip_term_progress(handle.Id, term);
 
-        /// <summary>Whether the job goes on although the work of its term has failed.</summary>
-        internal bool Excuses(Exception error)
+        /// <summary>Logs a failure of the work, and returns whether the job goes on.</summary>
+        internal bool ReportFailure(Exception error)
         {
-            byte[] text = Encoding.UTF8.GetBytes(error.GetType().Name + ": " + error.Message);
+            // Names the place too, because a retried exception reaches no caller.
+            string? place = error.StackTrace?.Split('\n')[0].Trim();
+            byte[] text =
+                Encoding.UTF8.GetBytes($"{error.GetType().Name}: {error.Message} {place}");
             _ = TryCalls.gossip_term_failed(handle.Id, Term, text, out int goesOn);
             return goesOn != 0;
         }

@@ -186,6 +186,7 @@ export declare namespace gossip_wait_saved {
     var poll: (node: number, timeoutMs: number) => true | undefined;
     var async: (node: number, timeoutMs: number) => Promise<true | undefined>;
 }
+export declare function gossip_shared_reject(node: number, key: string, seq: number | bigint, expected: string): void;
 export declare function gossip_listen_queue(node: number, topic: string, flags: number | bigint, queue: number, tag: number | bigint): number;
 export declare function gossip_send(node: number, member: string | undefined, topic: string, valueKind: number | bigint, typeUrl: string | undefined, value: string | Uint8Array, flags: number | bigint): number;
 export declare function gossip_send_by_key(node: number, key: string | Uint8Array, topic: string, valueKind: number | bigint, typeUrl: string | undefined, value: string | Uint8Array, flags: number | bigint): number;

@@ -150,6 +150,7 @@ exports.gossip_share = gossip_share;
 exports.gossip_share_plain = gossip_share_plain;
 exports.gossip_unshare = gossip_unshare;
 exports.gossip_wait_saved = gossip_wait_saved;
+exports.gossip_shared_reject = gossip_shared_reject;
 exports.gossip_listen_queue = gossip_listen_queue;
 exports.gossip_send = gossip_send;
 exports.gossip_send_by_key = gossip_send_by_key;
@@ -393,6 +394,8 @@ const share_plain_ = declare("gossip_share_plain", "int32", ["uint64", "str", "s
 const unshare_ = declare("gossip_unshare", "int32", ["uint64", "str", "size_t", "void *",
     "void *", "size_t"]);
 const wait_saved_ = declare("gossip_wait_saved", "int32", ["uint64", "int32", "void *", "size_t"]);
+const shared_reject_ = declare("gossip_shared_reject", "int32", ["uint64", "str", "size_t",
+    "uint64", "str", "size_t"]);
 const listen_queue_ = declare("gossip_listen_queue", "int32", ["uint64", "str", "size_t",
     "uint32", "uint64", "uint64", "void *", "void *", "size_t"]);
 const send_ = declare("gossip_send", "int32", ["uint64", "str", "str", "size_t", "int32", "str",
@@ -1479,6 +1482,13 @@ gossip_wait_saved.async = async (node, timeoutMs) => {
         throw failure(status);
     return true;
 };
+function gossip_shared_reject(node, key, seq, expected) {
+    key = (0, convert_1.utf8)(key, "the key");
+    expected = (0, convert_1.utf8)(expected, "the expected");
+    const status = shared_reject_(node, key, Buffer.byteLength(key), (0, convert_1.integer)(seq, 0, 2 ** 64, "the seq"), expected, Buffer.byteLength(expected));
+    if (status !== 0)
+        throw failure(status, (0, exports.gossip_last_error)(status));
+}
 function gossip_listen_queue(node, topic, flags, queue, tag) {
     topic = (0, convert_1.utf8)(topic, "the topic");
     const status = listen_queue_(node, topic, Buffer.byteLength(topic), (0, convert_1.integer)(flags, 0, 2 ** 32, "the flags"), queue, (0, convert_1.integer)(tag, 0, 2 ** 64, "the tag"), out0, null, 0);

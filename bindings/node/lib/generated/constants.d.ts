@@ -53,6 +53,7 @@ export declare const OWNERS_ZONES = 1;
 export declare const LEADER_BEGUN = 1;
 export declare const LEADER_ENDED = 2;
 export declare const JOB_ONCE = 1;
+export declare const JOB_RETRY = 2;
 export declare const SHARE_DEFAULT = 2;
 export declare const SUB_REPLIES = 32;
 export declare const SEND_ANY = 1;
@@ -216,6 +217,12 @@ export interface JobFlags {
      * leads. On a banned node it fails with GOSSIP_ERR_BANNED.
      */
     once?: boolean;
+    /**
+     * Flag of a job: a failure of the work does not end it. The node logs the failure, releases the
+     * lease, and campaigns again after a backoff of 1 s that doubles up to 30 s. It has no effect
+     * together with GOSSIP_JOB_ONCE.
+     */
+    retry?: boolean;
 }
 export declare const jobFlags: (options: JobFlags) => number;
 export interface OwnersFlags {

@@ -236,6 +236,8 @@ const share_plain_ = declare("gossip_share_plain", "int32", ["uint64", "str", "s
 const unshare_ = declare("gossip_unshare", "int32", ["uint64", "str", "size_t", "void *",
   "void *", "size_t"]);
 const wait_saved_ = declare("gossip_wait_saved", "int32", ["uint64", "int32", "void *", "size_t"]);
+const shared_reject_ = declare("gossip_shared_reject", "int32", ["uint64", "str", "size_t",
+  "uint64", "str", "size_t"]);
 const listen_queue_ = declare("gossip_listen_queue", "int32", ["uint64", "str", "size_t",
   "uint32", "uint64", "uint64", "void *", "void *", "size_t"]);
 const send_ = declare("gossip_send", "int32", ["uint64", "str", "str", "size_t", "int32", "str",
@@ -1390,6 +1392,15 @@ gossip_wait_saved.async = async (node: number, timeoutMs: number) => {
   if (status !== 0) throw failure(status);
   return true;
 };
+
+export function gossip_shared_reject(node: number, key: string, seq: number | bigint,
+    expected: string): void {
+  key = utf8(key, "the key");
+  expected = utf8(expected, "the expected");
+  const status: number = shared_reject_(node, key, Buffer.byteLength(key),
+    integer(seq, 0, 2 ** 64, "the seq"), expected, Buffer.byteLength(expected));
+  if (status !== 0) throw failure(status, gossip_last_error(status));
+}
 
 export function gossip_listen_queue(node: number, topic: string, flags: number | bigint,
     queue: number, tag: number | bigint): number {

@@ -55,6 +55,7 @@ export const OWNERS_ZONES = 0x1;
 export const LEADER_BEGUN = 1;
 export const LEADER_ENDED = 2;
 export const JOB_ONCE = 1;
+export const JOB_RETRY = 2;
 export const SHARE_DEFAULT = 2;
 export const SUB_REPLIES = 0x20;
 export const SEND_ANY = 0x1;
@@ -278,11 +279,18 @@ export interface JobFlags {
    * leads. On a banned node it fails with GOSSIP_ERR_BANNED.
    */
   once?: boolean;
+  /**
+   * Flag of a job: a failure of the work does not end it. The node logs the failure, releases the
+   * lease, and campaigns again after a backoff of 1 s that doubles up to 30 s. It has no effect
+   * together with GOSSIP_JOB_ONCE.
+   */
+  retry?: boolean;
 }
 export const jobFlags = (options: JobFlags): number => {
   named(options);
   return (
-    (options.once ? 1 : 0)
+    (options.once ? 1 : 0) |
+    (options.retry ? 2 : 0)
   );
 };
 

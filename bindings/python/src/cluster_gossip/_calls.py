@@ -1874,6 +1874,24 @@ def gossip_wait_saved(node: Id, timeout_ms: int) -> None:
         raise _marshal.error(status)
 
 
+# Reports that you ignore a shared value, because it has the wrong type or cannot be parsed.
+def gossip_shared_reject(node: Id, key: str | bytes, seq: int, expected: str | bytes) -> None:
+    library = load()
+    if type(key) is str:
+        key = key.encode()
+    elif type(key) is not bytes:
+        key = _marshal.c_bytes("the key", key)
+    if type(seq) is not int or not 0 <= seq < 1 << 30:
+        seq = _marshal.integer("seq", seq, ctypes.c_uint64)
+    if type(expected) is str:
+        expected = expected.encode()
+    elif type(expected) is not bytes:
+        expected = _marshal.c_bytes("the expected", expected)
+    status = library.gossip_shared_reject(node, key, len(key), seq, expected, len(expected))
+    if status:
+        raise _marshal.error(status)
+
+
 # Listens on a topic of 1 to 246 bytes until gossip_unsubscribe.
 def gossip_listen_queue(
     node: Id,

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from . import _calls
-from ._constants import JOB_ONCE
+from ._constants import JOB_ONCE, JOB_RETRY
 from ._leader import Candidacy, LeaseLostError, Quorum, election
 from ._leader_job import AsyncWork, LeaderJob, Work
 from ._state import State
@@ -21,16 +21,20 @@ class Elections(State):
         quorum: Quorum = "auto",
         lease: Seconds = 3,
         watchdog: Seconds | None = None,
+        retry: bool = False,
     ) -> None:
         """Calls ``work(lead)`` whenever this node leads, until the node leaves or is closed.
 
         The work runs on this thread, and must return promptly when ``lead.wait_end()`` returns
-        True. The node then releases the lease and campaigns again, also after a ban is lifted. An
-        exception ends the call, unless the term was already lost: then it is only logged.
+        True. The node then releases the lease and campaigns again, also after a ban is lifted.
+
+        An exception of the work is logged. With ``retry``, the node then campaigns again after a
+        backoff of 1 s that doubles up to 30 s. Otherwise the exception ends the call, unless the
+        term was already lost.
 
         With ``watchdog``, the term ends if ``lead.report_progress()`` is not called for that long.
         """
-        self.leader_job(name, quorum=quorum, lease=lease, watchdog=watchdog).run(work)
+        self.leader_job(name, quorum=quorum, lease=lease, watchdog=watchdog, retry=retry).run(work)
 
     async def run_as_leader_async(
         self,
@@ -40,12 +44,14 @@ class Elections(State):
         quorum: Quorum = "auto",
         lease: Seconds = 3,
         watchdog: Seconds | None = None,
+        retry: bool = False,
     ) -> None:
         """Like :meth:`run_as_leader`, but runs the work in a task that ends with its term.
 
         Cancelling this call cancels the work, waits for it, and then releases the lease.
         """
-        await self.leader_job(name, quorum=quorum, lease=lease, watchdog=watchdog).run_async(work)
+        job = self.leader_job(name, quorum=quorum, lease=lease, watchdog=watchdog, retry=retry)
+        await job.run_async(work)
 
     def run_if_elected(
         self,
@@ -91,9 +97,10 @@ class Elections(State):
         quorum: Quorum = "auto",
         lease: Seconds = 3,
         watchdog: Seconds | None = None,
+        retry: bool = False,
     ) -> LeaderJob:
         """Starts to campaign like :meth:`run_as_leader`, and returns a job to run and stop."""
-        return self._job(election(name, quorum, lease), watchdog, 0, None)
+        return self._job(election(name, quorum, lease), watchdog, JOB_RETRY if retry else 0, None)
 
     def _job(
         self,
@@ -105,4 +112,4 @@ class Elections(State):
         name, _, lease_ms = encoded
         watchdog_ms = milliseconds("watchdog", watchdog)
         watch = Candidacy(self, _calls.gossip_watch_job, *encoded, watchdog_ms, flags)
-        return LeaderJob(watch, name, lease_ms / 1000, timeout)
+        return LeaderJob(watch, name, lease_ms / 1000, timeout, retry=bool(flags & JOB_RETRY))

@@ -675,6 +675,8 @@ FUNCTIONS: Dict[str, Tuple[Any, Tuple[Any, ...]]] = {
     ),
     # Waits until the shared values that this node holds now are in its shared_file, and on disk.
     "gossip_wait_saved": (c_int32, (c_uint64, c_int32, c_void_p, c_size_t)),
+    # Reports that you ignore a shared value, because it has the wrong type or cannot be parsed.
+    "gossip_shared_reject": (c_int32, (c_uint64, c_char_p, c_size_t, c_uint64, c_char_p, c_size_t)),
     # Listens on a topic of 1 to 246 bytes until gossip_unsubscribe.
     "gossip_listen_queue": (
         c_int32,

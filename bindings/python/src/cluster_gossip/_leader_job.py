@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import inspect
+import logging
 import types
 from typing import Any, Awaitable, Callable, Coroutine, Generator
 
@@ -23,8 +24,17 @@ class LeaderJob(Unique):
     #: Whether the end of the last term cancelled the work of :meth:`run_async`.
     was_interrupted = False
 
-    def __init__(self, watch: Candidacy, name: str, lease: float, timeout: Seconds | None) -> None:
+    def __init__(
+        self,
+        watch: Candidacy,
+        name: str,
+        lease: float,
+        timeout: Seconds | None,
+        *,
+        retry: bool = False,
+    ) -> None:
         self._watch, self._name, self._lease, self._timeout = watch, name, lease, timeout
+        self._retry = retry
         self._callers: dict[str, object] = {}
 
     def stop(self) -> None:
@@ -42,10 +52,12 @@ class LeaderJob(Unique):
                 if (lead := self._take_lead()) is None:
                     return has_led
                 has_led = True
-                with self._excusing(lead):
-                    if inspect.iscoroutine(result := work(lead)):
-                        result.close()
-                        raise _not_blocking(work)
+                result = None
+                with self._reporting(lead):
+                    result = work(lead)
+                if inspect.iscoroutine(result):
+                    result.close()
+                    raise _not_blocking(work)
 
     async def run_async(self, work: AsyncWork) -> bool:
         """Like :meth:`run`, for :meth:`Node.run_as_leader_async`."""
@@ -62,9 +74,7 @@ class LeaderJob(Unique):
                 if (lead := self._take_lead()) is None:
                     return has_led
                 has_led = True
-                with self._excusing(lead):
-                    task = asyncio.create_task(_run_term(work, lead))
-                    self.was_interrupted = await self._join(task)
+                await self._join(asyncio.create_task(_run_term(work, lead)), lead)
 
     def _claim(self) -> contextlib.closing[Candidacy]:
         # A second caller would release the lease under the first caller's work.
@@ -79,17 +89,27 @@ class LeaderJob(Unique):
         return lead if lead.term else None
 
     @contextlib.contextmanager
-    def _excusing(self, lead: Lead) -> Generator[None, None, None]:
+    def _reporting(self, lead: Lead) -> Generator[None, None, None]:
         try:
             yield
         except Exception as error:
-            text = repr(error).encode(errors="replace")
-            with contextlib.suppress(errors.GossipError):
-                if _calls.gossip_term_failed(self._watch.id, lead.term, text):
-                    return
-            raise
+            if not self._report(lead, error):
+                raise
 
-    async def _join(self, task: asyncio.Task[bool]) -> bool:
+    def _report(self, lead: Lead, error: BaseException) -> bool:
+        """Logs a failure of the work. Returns whether the job goes on."""
+        text = repr(error).encode(errors="replace")
+        try:
+            goes_on = bool(_calls.gossip_term_failed(self._watch.id, lead.term, text))
+        except errors.GossipError:
+            return False
+        if goes_on and self._retry:
+            # The library's warning has no traceback, and no caller gets this exception.
+            logger = logging.getLogger("cluster_gossip")
+            logger.error("exception in the leader job %r", self._name, exc_info=error)
+        return goes_on
+
+    async def _join(self, task: asyncio.Task[bool], lead: Lead) -> None:
         """Waits for the work. If the caller is cancelled, cancels the work and still waits."""
         try:
             await asyncio.wait([task])
@@ -102,9 +122,16 @@ class LeaderJob(Unique):
                     await asyncio.wait([task], timeout=self._lease or CANCEL_INTERVAL)
                 task.cancel()
             self.stop()
-            task.result()
+            with self._reporting(lead):
+                task.result()
             raise
-        return task.result()
+        try:
+            with self._reporting(lead):
+                self.was_interrupted = task.result()
+        except asyncio.CancelledError as error:
+            # Nobody has cancelled the job. The work has awaited something that was cancelled.
+            if not (self._report(lead, error) and self._retry):
+                raise
 
 
 def _not_blocking(work: object) -> TypeError:

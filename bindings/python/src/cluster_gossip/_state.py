@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import inspect
+from contextlib import suppress
 from enum import Enum
 from typing import Any as AnyType
 from typing import Callable, Dict, List, Mapping, Optional, Tuple, TypeVar, Union, overload
@@ -185,19 +186,21 @@ class State(Subscribing):
 
         Returns ``default`` if the key has no value, the value has another type, or the node is not
         synced yet. Numbers convert as in :meth:`Entry.as_type`. None accepts a value of any type.
-        An enum is looked up by value.
+        An enum is looked up by value. A value that does not fit causes a warning.
         """
         try:
             if (entry := self.get_shared(key)) is None:
                 return default
-            if isinstance(default, Enum):
-                try:
-                    return type(default)(entry.as_type(type(default.value)))
-                except ValueError:
-                    return default  # for example, a member that a newer version has added
-            return entry.value if default is None else entry.as_type(type(default))
-        except (errors.NotReadyError, errors.WrongTypeError):
+        except errors.NotReadyError:
             return default
+        with suppress(errors.WrongTypeError):
+            if not isinstance(default, Enum):
+                return entry.value if default is None else entry.as_type(type(default))
+            with suppress(ValueError):  # for example, a member that a newer version has added
+                return type(default)(entry.as_type(type(default.value)))
+        with suppress(errors.GossipError):
+            _calls.gossip_shared_reject(self._id, key, entry.seq, type(default).__name__)
+        return default
 
     def shared_entries(self, prefix: Key = "") -> List[Entry]:
         """Reads all shared values whose key begins with a prefix, ordered by key."""

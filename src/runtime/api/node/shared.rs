@@ -7,6 +7,7 @@ use crate::error::{Error, Result, Status};
 use crate::runtime::api::entry::Entry;
 use crate::runtime::api::value::{Value, check_encoded};
 use crate::runtime::host::clock;
+use crate::runtime::task::stderr;
 use crate::store::SetRequest;
 use crate::store::goal::Goal;
 
@@ -168,10 +169,25 @@ impl Node {
     /// # Errors
     /// Those of [`Node::get_shared`] except `NotReady`.
     pub fn shared_value<T: TryFrom<Value>>(&self, key: &str, default: T) -> Result<T> {
-        match self.get_shared(key) {
-            Err(error) if error.status() == Status::NotReady => Ok(default),
-            entry => Ok(entry?.and_then(|entry| entry.value()?.try_into().ok()).unwrap_or(default)),
+        let found = match self.get_shared(key) {
+            Err(error) if error.status() == Status::NotReady => None,
+            found => found?,
+        };
+        let Some(entry) = found else { return Ok(default) };
+        Ok(entry.value().and_then(|value| value.try_into().ok()).unwrap_or_else(|| {
+            // Fails only if the node was closed meanwhile.
+            let _ = self.reject_shared(key, entry.seq(), std::any::type_name::<T>());
+            default
+        }))
+    }
+
+    /// Warns once that version `seq` of a shared value is not what the application expects.
+    pub(crate) fn reject_shared(&self, key: &str, seq: u64, expected: &str) -> Result<()> {
+        let store = self.store()?;
+        if let Some(warning) = store.reject_shared(clock::now(), key, seq, expected)? {
+            stderr::warn_if_unread(store, &warning);
         }
+        Ok(())
     }
 
     /// The shared values whose keys begin with `prefix`, ordered by key.

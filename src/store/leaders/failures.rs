@@ -1,0 +1,115 @@
+//! Logs, counts and publishes the failures of leader jobs.
+
+use std::collections::VecDeque;
+
+use crate::error::{Status, shown};
+use crate::lock::Mutex;
+use crate::model::event::Level;
+use crate::model::metric::Reading;
+use crate::store::Store;
+use crate::store::alerts::one_line;
+use crate::store::leaders::work::Failure;
+use crate::store::leaders::{Seat, TARGET};
+use crate::time::Time;
+
+/// Maximum number of characters of an application's error, which may quote a whole response.
+const ERROR_MAX: usize = 1000;
+
+/// Bounds the ended jobs if an application uses a new election name for each task.
+const ENDED_MAX: usize = 64;
+
+/// A job that a failure has ended, and that the application has not started again.
+struct EndedJob {
+    name: String,
+    warning: String,
+}
+
+#[derive(Default)]
+struct State {
+    count: u64,
+    /// The most recent first.
+    ended: VecDeque<EndedJob>,
+}
+
+/// The failures of this node's jobs. No other lock is taken under this one.
+#[derive(Default)]
+pub(crate) struct JobFailures(Mutex<State>);
+
+impl JobFailures {
+    fn add_ended(&self, name: &str, warning: &str) {
+        let ended = &mut self.0.lock().ended;
+        ended.push_front(EndedJob { name: name.to_owned(), warning: warning.to_owned() });
+        ended.truncate(ENDED_MAX);
+    }
+
+    pub(super) fn forget_ended(&self, name: &str) {
+        self.0.lock().ended.retain(|job| job.name != name);
+    }
+
+    /// The warning about the job that has ended most recently.
+    pub(crate) fn ended_warning(&self) -> Option<String> {
+        self.0.lock().ended.front().map(|job| job.warning.clone())
+    }
+
+    pub(crate) fn readings(&self) -> [Reading; 2] {
+        let state = self.0.lock();
+        [
+            Reading::counter("job_failures", "Times the work of a leader job failed", state.count),
+            Reading::gauge(
+                "jobs_ended",
+                "Leader jobs that a failure has ended, and that were not started again",
+                state.ended.len() as u64,
+            ),
+        ]
+    }
+}
+
+/// The result of [`Store::report_job_failure`].
+pub(crate) struct FailureReport {
+    /// If false, the caller ends the job and passes the error on.
+    pub goes_on: bool,
+    /// What was logged.
+    pub text: String,
+}
+
+impl Store {
+    /// Reports that the work of `term` has failed, and decides whether the job goes on.
+    pub(crate) fn report_job_failure(
+        &self,
+        now: Time,
+        seat: &Seat,
+        term: u64,
+        error: &str,
+    ) -> FailureReport {
+        let is_lost = seat.leads(|| now).is_ok_and(|lead| lead.is_none_or(|lead| lead.0 != term));
+        let mut state = seat.state.lock();
+        let failure = state.work.fail(now, is_lost);
+        let goes_on = state.work.retries() || failure == Failure::AfterTerm;
+        drop(state);
+
+        let outcome = match failure {
+            Failure::Retried(delay) => format!("failed, and is retried in {} s", delay.as_secs()),
+            Failure::AfterTerm => format!("failed after term {term} had ended"),
+            Failure::WhileStopping => "failed while it was stopping".to_owned(),
+            Failure::OnlyTerm => "failed".to_owned(),
+            Failure::Fatal => {
+                "failed without the retry option, so this node no longer runs the job".to_owned()
+            }
+        };
+        let error = one_line(error, ERROR_MAX);
+        let text = format!("the work for {} {outcome}: {error}", shown(&seat.name));
+        // A query that a shutdown aborts must not raise an alert in every rollout.
+        if failure == Failure::WhileStopping {
+            self.log(Level::Warn, TARGET, || text.clone());
+            return FailureReport { goes_on, text };
+        }
+        self.job_failures.0.lock().count += 1;
+        if failure == Failure::Fatal {
+            self.job_failures.add_ended(&seat.name, &text);
+            self.warn("job_ended", Level::Error, Status::Failed, TARGET, &text);
+        } else {
+            self.warn("job_failed", Level::Warn, Status::Failed, TARGET, &text);
+        }
+        FailureReport { goes_on, text }
+    }
+}
