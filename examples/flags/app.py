@@ -100,8 +100,10 @@ async def latest_report(worker: Synced) -> dict[str, object]:
 
 @app.get("/flags")
 async def list_flags(worker: Synced) -> dict[str, bool]:
-    entries = worker.node.shared_entries("flags/")
-    return {entry.key.removeprefix("flags/"): entry.value is True for entry in entries}
+    keys = [entry.key for entry in worker.node.shared_entries("flags/")]
+    return {
+        key.removeprefix("flags/"): worker.node.shared_value(key, default=False) for key in keys
+    }
 
 
 @app.put("/flags/{name}", status_code=204)
@@ -116,8 +118,9 @@ async def get_price(worker: Synced, product: Name) -> dict[str, int]:
     cents = await worker.prices.get(product)
     if cents is None:
         raise HTTPException(404, f"no price for {product}")
-    sale = worker.node.get_shared("flags/sale")  # a local read, cheap enough for every request
-    return {"cents": cents * 9 // 10 if sale and sale.value is True else cents}
+    # A local read, cheap enough for every request. A value of another type causes a warning.
+    sale = worker.node.shared_value("flags/sale", default=False)
+    return {"cents": cents * 9 // 10 if sale else cents}
 
 
 @app.put("/prices/{product}", status_code=204)

@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 import logging
 import os
-import sqlite3
 import time
 
 import database
@@ -25,12 +24,9 @@ async def run(node: Node) -> None:
         while True:
             # Follows the wall clock, so that a new leader keeps the schedule.
             await asyncio.sleep(INTERVAL - time.time() % INTERVAL)
-            try:
-                if not await database.store_report(time.time(), node.id, lead.term):
-                    logger.warning("a newer leader has fenced off the report of term %d", lead.term)
-                    continue
+            if await database.store_report(time.time(), node.id, lead.term):
                 lead.report_progress()
-            except sqlite3.Error as error:
-                logger.warning("cannot write the report: %s", error)
+            else:
+                logger.warning("a newer leader has fenced off the report of term %d", lead.term)
 
-    await node.run_as_leader_async("reports", write_reports, watchdog=WATCHDOG)
+    await node.run_as_leader_async("reports", write_reports, watchdog=WATCHDOG, retry=True)

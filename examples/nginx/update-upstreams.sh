@@ -12,8 +12,11 @@ servers=$(jq -r '
     def is_address:
         type == "string" and test("\\A([0-9]{1,3}[.]){3}[0-9]{1,3}:[1-9][0-9]{0,4}\\z")
         and ([splits("[.:]") | tonumber] | (.[:4] | max) < 256 and .[4] < 65536);
+    def is_on:
+        if .value | type == "boolean" then .value else {not_a_boolean: .key} | debug | false end;
     [.entries[] | select(.key == "web/address") | .value]
-    - [.shared[] | select(.value == true) | .key | ltrimstr("web/drain/")]
+    - [.shared[] | select(.key | startswith("web/drain/")) | select(is_on)
+        | .key | ltrimstr("web/drain/")]
     | unique[]
     | if is_address then "server \(.);" else {ignored_address: .} | debug | empty end')
 

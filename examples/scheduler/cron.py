@@ -46,7 +46,7 @@ def main() -> None:
     leave_on_signals()  # for SIGHUP
     with Node.from_env() as node:
         node.log_to()
-        node.run_as_leader("cron", lambda lead: schedule(node, lead))
+        node.run_as_leader("cron", lambda lead: schedule(node, lead), retry=True)
 
 
 if __name__ == "__main__":

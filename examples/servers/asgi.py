@@ -49,8 +49,7 @@ async def banner(request: Request) -> JSONResponse:
     node = synced_node(request)
     if body := await request.body():
         node.share("banner", body.decode())
-    entry = node.get_shared("banner")
-    return JSONResponse(entry.value if entry else None)
+    return JSONResponse(node.shared_value("banner", "") or None)
 
 
 routes = [

@@ -17,8 +17,7 @@ def notes(body: str) -> dict[str, object]:
 def banner(body: str) -> object:
     if body:
         cluster.node.share("banner", body)
-    entry = cluster.node.get_shared("banner")
-    return entry.value if entry else None
+    return cluster.node.shared_value("banner", "") or None
 
 
 def app(environ: Any, start_response: Any) -> Any:

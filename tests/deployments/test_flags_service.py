@@ -352,6 +352,19 @@ def test_scaling_reload_and_restart_lose_nothing(service: Service, capfd) -> Non
     service.check_job_history(errors)
 
 
+def test_flag_of_another_type_is_off_and_logged(service: Service, capfd) -> None:
+    service.start(0)
+    service.until_one_cluster()
+    service.change_price_unannounced("tea", 100)
+    with Node(cluster=service.cluster, bind="127.0.0.1:0", seeds=service.ranges[0]) as operator:
+        operator.wait_synced(LIMIT_SECONDS)
+        for value, cents in (True, 90), ("ture", 100):
+            operator.share("flags/sale", value)
+            service.until_all("/prices/tea", {"cents": cents})
+        service.until_all("/flags", {"sale": False})
+    until("it is logged", lambda: '"flags/sale" is ignored' in capfd.readouterr().err)
+
+
 def test_lost_invalidations_clear_the_cache(service: Service) -> None:
     service.start(0)
     service.until_one_cluster()

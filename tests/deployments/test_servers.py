@@ -224,6 +224,8 @@ def test_worker_answers_503_until_it_is_synced(cluster: Cluster, server: str) ->
             node.share("banner", "from the seed")
             until("the worker is synced", lambda: cluster.banner()[0] != 503)
             until("it has the banner", lambda: cluster.banner() == (200, "from the seed"))
+            node.share("banner", b"not a string")
+            until("it ignores a value of another type", lambda: cluster.banner() == (200, None))
 
 
 def test_one_port_for_all_workers_names_the_range(

@@ -233,6 +233,9 @@ def test_flag_outlives_its_writer(open_node: Open) -> None:
     assert is_on("other")
     node.share("flag:other", value=False)
     assert not is_on("other")
+    node.share("flag:other", "true")
+    assert not is_on("other")
+    assert node.metrics()["shared_values_rejected"] == 1
 
 
 def test_roll_out_is_done_when_all_use_the_version(open_node: Open) -> None:
@@ -323,12 +326,30 @@ def test_watch_mirrors_a_prefix(open_node: Open) -> None:
     node, writer = cluster_of(open_node, "a", "b")
     writer.wait_held(writer.share("config/size", 1), timeout=LIMIT_SECONDS)
     config = run("watch", node)["config"]
-    until("it has the existing value", lambda: config == {"config/size": 1})
+    until("it has the existing value", lambda: config["config/size"] == 1)
     writer.share("other", 0)
     writer.share("config/size", 2)
-    until("it has the new value", lambda: config == {"config/size": 2})
+    until("it has the new value", lambda: config == {"config/size": 2, "config/mode": "fast"})
     writer.unshare("config/size")
-    until("the key is removed", lambda: not config)
+    until("it has the default", lambda: config["config/size"] == 10)
+
+
+def test_watch_survives_and_reports_mistakes(open_node: Open, caplog: Any) -> None:
+    node, writer = cluster_of(open_node, "a", "b")
+    node.log_to()
+    names = run("watch", node)
+    config = names["config"]
+    writer.share("config/size", "25O")
+    until("the typo is logged", lambda: '"config/size" is ignored' in caplog.text)
+    assert (config["config/size"], node.metrics()["shared_values_rejected"]) == (10, 1)
+
+    names["config"] = None  # makes the callback raise
+    writer.share("config/mode", "slow")
+    until("the exception is logged", lambda: "TypeError" in caplog.text)
+    names["config"] = config
+    writer.share("config/size", 250)
+    until("it has the correction", lambda: config["config/size"] == 250)
+    until("the gauge is cleared", lambda: node.metrics()["shared_values_rejected"] == 0)
 
 
 def test_invalidation_evicts_one_key_on_every_member(open_node: Open) -> None:

@@ -57,6 +57,13 @@ def builds(everything: bool) -> list[Step]:
         Step("build-fuzz", "tests/fuzz/run.sh build", "setup", computes=True),
         Step("build-releases", f"{PYTHON} tests/compat/checkout.py", "setup", computes=True),
         Step("build-cli", "make build", "build", computes=True, holds="release"),
+        Step(
+            "build-cron",
+            "cargo build --locked --example cron",
+            "build-rust",
+            computes=True,
+            holds="debug",
+        ),
         Step("build-windows", "tests/platforms/run.sh build", "setup", computes=True),
         Step("build-bindgen", f"{BINDGEN} --no-run", "setup", computes=True),
     ]
@@ -141,6 +148,7 @@ def suites(everything: bool) -> list[Step]:
         Step("dashboard", "tests/dashboard/test.sh", "setup build-cli", closing_line),
         python("testing-page", "tests/manual/test_testing_page.py", "setup build build-go"),
         python("recipes", "tests/deployments/test_recipe_schemas.py", "setup"),
+        python("cron", "tests/manual/test_cron.py", "build-go build-csharp build-cron"),
         python("lead", "cli/tests/test_lead.py", "setup build-cli"),
         python("servers", "tests/deployments/test_servers.py", "setup build"),
         Step(

@@ -26,7 +26,7 @@ namespace Examples
         {
             HostApplicationBuilder builder = Host.CreateApplicationBuilder(arguments);
             builder.Services.AddClusterGossip(builder.Configuration.GetSection("Gossip"));
-            builder.Services.AddLeaderService<Leader>("reports");
+            builder.Services.AddLeaderService<Leader>("reports", job => job.Retry = true);
             return builder.Build();
         }
 
