@@ -86,7 +86,7 @@ def host(tmp_path: Path) -> Iterator[Host]:
 
 @pytest.mark.slow
 def test_blocks_of_the_page_work(host: Host) -> None:
-    blocks = blocks_of("docs/command.md")
+    blocks = blocks_of("docs/command.md") | blocks_of("docs/agent.md")
     host.start("seed", blocks.pop("seed"))
     host.expect("seed", ":4711")
     second = host.start("second", blocks.pop("second"))
@@ -195,6 +195,8 @@ def test_nginx_follows_its_backends(host: Host) -> None:
     for value in ("127.0.0.1:8009; }", "127.0.0.1:99999"):
         host.start("bad", f"cluster-gossip -a 127.0.0.1 set web/address '{value}'")
         host.expect("errors", value)
+    host.run("cluster-gossip -a 127.0.0.1 share web/drain/127.0.0.1:8002 ture")
+    host.expect("errors", "not_a_boolean")
     expect_backends(8001, 8002, 8003)
 
     host.run(blocks["drain"])
