@@ -107,7 +107,8 @@ test("a request that expires within a batch is skipped", async (t) => {
     await expiry;
   });
   node.send("t", "slow");
-  const expiry = assert.rejects(node.request("t", "expired", { timeout: 100 }), { code: "TIMEOUT" });
+  const expired = node.request("t", "expired", { timeout: 100 });
+  const expiry = assert.rejects(expired, { code: "TIMEOUT" });
   await node.request("t", "fresh", PATIENT);
   assert.deepEqual(seen, ["slow", "fresh"]);
 });
