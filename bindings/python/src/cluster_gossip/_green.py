@@ -1,8 +1,7 @@
 """Waits under gevent and eventlet, whose "threads" are greenlets that share one real thread.
 
 A native call that waits would stop all of them. So it only looks, and the greenlet sleeps in
-between. It does not wait on a descriptor, because only queues have one, and because their loops
-do not survive that another greenlet closes it.
+between. Readers of a queue are woken by ``_green_waker``, and all other waits poll.
 """
 
 from __future__ import annotations
@@ -53,8 +52,13 @@ def is_in_loop() -> bool:
     return green.getcurrent() is loop
 
 
-def wait(call: Callable[[int], int], timeout_ms: int) -> int:
-    """Makes a native call with a timeout, and returns its status. It may time out early."""
+def wait(
+    call: Callable[[int], int], timeout_ms: int, sleep: Callable[[Any, int], bool] | None = None
+) -> int:
+    """Makes a native call with a timeout, and returns its status. It may time out early.
+
+    ``sleep`` takes the package and the timeout. It replaces the pause, unless it returns False.
+    """
     green = _package() if timeout_ms else None
     # Only the thread of the callbacks waits without a limit. It is a real one if it began before
     # the patch, and must not make a loop: gevent deadlocks if two threads make their first at once.
@@ -65,7 +69,8 @@ def wait(call: Callable[[int], int], timeout_ms: int) -> int:
     status = call(0)
     if status != _constants.ERR_TIMEOUT:
         return status
-    green.sleep((timeout_ms if 0 < timeout_ms < _PAUSE_MS else _PAUSE_MS) / 1000)
+    if sleep is None or not sleep(green, timeout_ms):
+        green.sleep((timeout_ms if 0 < timeout_ms < _PAUSE_MS else _PAUSE_MS) / 1000)
     return call(0)
 
 

@@ -17,7 +17,7 @@ from ctypes import byref, c_uint64, c_void_p
 from typing import Any as AnyType
 from typing import Callable, Deque, Dict, Iterator, List, NoReturn, Optional, Union
 
-from . import _calls, _constants, _green, _loader, _marshal, _packed, _records, errors
+from . import _calls, _constants, _green, _green_waker, _loader, _marshal, _packed, _records, errors
 
 #: Maximum number of events in a batch. Large enough to make the native calls of a batch cheap, and
 #: small enough that no event waits long for the others.
@@ -123,6 +123,7 @@ class Queue(Unique):
                 status = _green.wait(
                     lambda ms: library.gossip_queue_take(self.id, most, ms, byref(batch.pointer)),
                     timeout_ms,
+                    functools.partial(_green_waker.sleep, self.id),
                 )
             finally:
                 if not batch.pointer:
