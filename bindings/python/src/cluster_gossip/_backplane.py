@@ -8,21 +8,26 @@ import logging
 import os
 import threading
 import time
-from contextlib import suppress
+from collections import deque
+from contextlib import closing, suppress
 from typing import Any, Mapping
 from weakref import WeakSet, WeakValueDictionary
 
-from . import errors
+from . import _constants, _green, errors
+from ._feeds import Changes
 from ._node import Node
 from ._options import Settings
 from ._records import Change
 from ._settings import encode, takes_secrets
+from ._watch import goal
 
 logger = logging.getLogger("cluster_gossip")
 
 #: Seconds that a connect or a send waits for the cluster before it raises TimeoutError.
 TIMEOUT = 15.0
 _MUST_WAIT = (errors.NotReadyError, errors.LimitError)
+# A leaving node still delivers the messages that it has accepted, so their sends do not fail.
+_HAS_STOPPED = (errors.LeftError, errors.ClosedError)
 
 # Adapters with equal settings share a node. Django creates a new layer whenever a test overrides
 # its settings, and a node for each layer would exhaust the port range.
@@ -32,6 +37,8 @@ _locks: dict[int, threading.RLock] = {}
 _borrowed: WeakSet[Node] = WeakSet()
 # The nodes that were closed because the process is about to exit.
 _retired: WeakSet[Node] = WeakSet()
+# The topics of the latest sends. The library lists unreachable listeners only by topic.
+_recent_topics: deque[str] = deque(maxlen=1024)
 
 
 def setup_lock() -> threading.RLock:
@@ -93,6 +100,7 @@ class Backplane:
 
     def send(self, topic: str, data: bytes) -> int:
         """Sends to all listeners, once the node is synced and has buffer space."""
+        _recent_topics.append(topic)
         node, end = self.node(), time.monotonic() + TIMEOUT
         while True:
             with suppress(*_MUST_WAIT):
@@ -103,6 +111,7 @@ class Backplane:
         self, topic: str, data: bytes, *, any_one: bool = False, no_self: bool = False
     ) -> int:
         """Like :meth:`send`. A message never overtakes a waiting message of the same event loop."""
+        _recent_topics.append(topic)
         node, loop = self.node(), asyncio.get_running_loop()
         if loop not in self._turns:
             with suppress(*_MUST_WAIT):
@@ -113,6 +122,41 @@ class Backplane:
                 with suppress(*_MUST_WAIT):
                     return node.send(topic, data, any_one=any_one, no_self=no_self)
                 await node.wait_send_room_async(len(data), _remaining(end))
+
+    def wait_delivered(self) -> None:
+        """Waits until every responsive receiver has queued the messages sent so far.
+
+        It needs no timeout, because the library skips a receiver that makes no progress.
+        """
+        assert self._node is not None
+        with suppress(*_HAS_STOPPED):
+            if _green.is_patched():
+                _wait_delivered_green(self._node)
+            else:
+                self._node.wait_delivered()
+
+    async def wait_delivered_async(self) -> None:
+        assert self._node is not None
+        with suppress(*_HAS_STOPPED):
+            await self._node.wait_delivered_async()
+
+
+def _wait_delivered_green(node: Node) -> None:
+    """Waits on a queue, because polling would limit a greenlet to 100 sends per second."""
+    watch = goal(node, _constants.WAIT_DELIVERED)
+    with closing(watch), Changes(node, watch.subscriber(_constants.EVENTS_WAIT)) as events:
+        while not events.ended:
+            with suppress(errors.TimeoutError):
+                watch.look(_constants.WATCH_BRIEF, 0)
+                return
+            events.take()
+
+
+def check_ordered(ordered: object) -> bool:
+    # A string such as "false" from an environment variable would count as true.
+    if not isinstance(ordered, bool):
+        raise TypeError(f"ordered must be True or False, got {ordered!r}")
+    return ordered
 
 
 @takes_secrets
@@ -142,6 +186,16 @@ def open_nodes() -> list[Node]:
     """Returns the open nodes of all adapters in this process."""
     with setup_lock():
         return [node for node in {*_nodes.values(), *_borrowed} if not node.closed]
+
+
+def check_reachable(node: Node) -> None:
+    """Raises an error if the node keeps messages for a worker, which ``wait_sent`` skips."""
+    if not node.metrics()["direct_message_send_buffer_bytes"]:
+        return
+    for topic in set(_recent_topics):
+        if members := set(node.listeners_with_grace(topic)) - set(node.listeners(topic)):
+            text = f"member {min(members)} is unreachable, and only this process has its messages"
+            raise errors.make(_constants.ERR_TIMEOUT, text)
 
 
 def retire_nodes() -> list[Node]:

@@ -14,8 +14,11 @@ from ._channel_reader import Unsubscribe
 class Mailbox:
     """A bounded queue with a TTL. Unlike asyncio.Queue, it is not tied to one event loop."""
 
-    def __init__(self, capacity: int, expiry: float) -> None:
+    def __init__(self, capacity: int, expiry: float, gap: bytes | None) -> None:
         self._capacity, self._expiry = capacity, expiry
+        # The message that takes the place of lost messages, if the application wants one.
+        self._gap = gap
+        self._has_expired = False
         self._messages: deque[tuple[float, bytes]] = deque()
         self.waiters: set[asyncio.Future[None]] = set()
         self.groups: set[str] = set()
@@ -33,6 +36,7 @@ class Mailbox:
         """Drops the expired messages, and counts the rest."""
         while self._messages and self._messages[0][0] <= time.monotonic():
             self._messages.popleft()
+            self._has_expired = True
         return len(self._messages)
 
     def put(self, body: bytes) -> bool:
@@ -42,8 +46,17 @@ class Mailbox:
         self._messages.append((time.monotonic() + self._expiry, body))
         return True
 
+    def put_gap(self) -> None:
+        """Reports a loss, even if the mailbox is full. Consecutive reports are merged."""
+        if self._gap is not None and not (self._messages and self._messages[-1][1] is self._gap):
+            self._messages.append((time.monotonic() + self._expiry, self._gap))
+
     def take(self) -> bytes | None:
-        return self._messages.popleft()[1] if self.unread() else None
+        unread = self.unread()
+        if self._has_expired and self._gap is not None:
+            self._has_expired = False
+            return self._gap
+        return self._messages.popleft()[1] if unread else None
 
 
 def wake(mailboxes: Iterable[Mailbox]) -> None:

@@ -5,7 +5,14 @@
 | PREFIX:g:GROUP   | Processes with a channel in GROUP | ["", body]                       |
 | PREFIX:c:CHANNEL | Processes that receive on CHANNEL | ["", body]                       |
 | PREFIX:p:PROCESS | The process that owns the channel | [channel, body]                  |
-| PREFIX:m:PROCESS | The same, for membership requests | [is_added, group, channel]       |
+| PREFIX:m:PROCESS | The same, for membership changes  | [is_added, group, channel]       |
+
+A membership change is a plain message, so it keeps its place among the sender's other messages, and
+survives an outage. Older layers send it as a request. Two more payloads have the form of a removal
+that changes nothing, so that older layers accept them:
+
+- The request [False, group, ""] is answered once the preceding change has taken effect.
+- The message [False, "", channel] reports that the channel may have joined a group too late.
 """
 
 from __future__ import annotations
@@ -17,7 +24,7 @@ import threading
 import time
 from dataclasses import dataclass, field
 from functools import partial
-from typing import Any, Callable, Protocol
+from typing import Any, Iterable, Protocol
 
 import msgpack  # type: ignore
 
@@ -38,6 +45,8 @@ class Limits(Protocol):
     group_expiry: float
 
     def get_capacity(self, channel: str) -> int: ...
+
+    def _serialize_gap(self) -> bytes | None: ...
 
 
 def pack(*fields: object) -> bytes:
@@ -67,6 +76,7 @@ class Group:
     channels: set[str] = field(default_factory=set)
     #: Whether the other members know that this process listens.
     is_announced: bool = False
+    last_removal: float = 0.0
 
 
 class Router:
@@ -85,7 +95,9 @@ class Router:
         self._last_sweep = time.monotonic()
         self._is_announced = False
         # Set once this process has channels of its own.
-        self._unsubscribe: Unsubscribe | None = None
+        self._owner_listeners: list[Unsubscribe] = []
+        # By group, the reason why another process's addition failed, until that process asks.
+        self._failed_additions: dict[str, errors.GossipError] = {}
         self._reader = self._start_reader()
 
     def topic(self, kind: str, name: str) -> str:
@@ -103,15 +115,17 @@ class Router:
             self.node = node
             self._reader = self._start_reader()
             self._is_announced = False
-            if self._unsubscribe is not None:
-                self._unsubscribe()
+            if self._owner_listeners:
+                for unsubscribe in self._owner_listeners:
+                    unsubscribe()
                 self._listen_as_owner()
             for name, group in self._groups.items():
                 group.unsubscribe()
-                group.unsubscribe = self._listen(self.topic("g", name), self.put_group, name)
+                group.unsubscribe = self._listen_to_group(name)
                 group.is_announced = False
             for mailbox in self._mailboxes.values():
                 _stop_listening(mailbox)
+            self._put_gap(self._mailboxes)
             # Each receiver attaches its event loop to the new reader, and listens again.
             wake(self._mailboxes.values())
 
@@ -120,10 +134,15 @@ class Router:
         if not self._is_announced:
             # Not in the constructor: only a node without listeners waits for paused workers.
             with self._lock:
-                if self._unsubscribe is None:
+                if not self._owner_listeners:
                     self._listen_as_owner()
             await self.node.wait_listening_async(TIMEOUT)
             self._is_announced = True
+
+    def catch_up(self) -> None:
+        """Delivers the messages that have arrived, so that no local operation overtakes them."""
+        if self._mailboxes or self._owner_listeners:
+            self._reader.catch_up()
 
     def put(self, channel: str, body: bytes) -> bool:
         """Queues a message in this process. Returns False if the channel is full."""
@@ -149,10 +168,13 @@ class Router:
                 for channel in self._groups[name].channels
                 if "!" in channel or not self._forward(channel, body)
             ]
-            full = sum(not mailbox.put(body) for mailbox in mailboxes)
+            full = [mailbox for mailbox in mailboxes if not mailbox.put(body)]
+            for mailbox in full:
+                mailbox.put_gap()
             wake(mailboxes)
         if full:
-            logger.info("%s of %s channels over capacity in group %s", full, len(mailboxes), name)
+            text = "%s of %s channels over capacity in group %s"
+            logger.info(text, len(full), len(mailboxes), name)
 
     async def receive(self, channel: str) -> bytes:
         while True:
@@ -162,8 +184,8 @@ class Router:
                 mailbox = self._mailbox(channel)
                 mailbox.touch()
                 if mailbox.unsubscribe is None and "!" not in channel:
-                    mailbox.unsubscribe = self._listen(
-                        self.topic("c", channel), self._put_or_log, channel
+                    mailbox.unsubscribe = self._reader.listen(
+                        self.topic("c", channel), partial(self._on_named_message, channel)
                     )
                 if (body := mailbox.take()) is not None:
                     return body
@@ -183,22 +205,22 @@ class Router:
         with self._lock:
             self._sweep()
             if name not in self._groups:
-                unsubscribe = self._listen(self.topic("g", name), self.put_group, name)
-                self._groups[name] = Group(unsubscribe)
+                self._groups[name] = Group(self._listen_to_group(name))
             self._groups[name].channels.add(channel)
             mailbox = self._mailbox(channel)
             mailbox.groups.add(name)
             mailbox.touch()
             return self._groups[name]
 
-    def discard(self, name: str, channel: str) -> None:
+    def discard(self, name: str, channel: str, keep_listening: bool = False) -> None:
         with self._lock:
             group = self._groups.get(name)
             if group is None or channel not in group.channels:
                 return
             group.channels.remove(channel)
             self._mailboxes[channel].groups.remove(name)
-            if not group.channels:
+            group.last_removal = time.monotonic()
+            if not (group.channels or keep_listening):
                 self._groups.pop(name).unsubscribe()
 
     def clear(self) -> None:
@@ -224,23 +246,53 @@ class Router:
                 wake(waiting)
 
     def _listen_as_owner(self) -> None:
-        self._unsubscribe = self._listen(self.topic("p", self.id), self._put_or_log)
+        self._owner_listeners = [
+            self._reader.listen(self.topic("p", self.id), self._on_channel_message),
+            self._reader.listen(self.topic("m", self.id), self._on_membership_message),
+        ]
         self.node.on_request(self.topic("m", self.id), self._on_membership_request)
 
     def _mailbox(self, channel: str) -> Mailbox:
         if channel not in self._mailboxes:
             capacity = self.limits.get_capacity(channel)
-            self._mailboxes[channel] = Mailbox(capacity, self.limits.expiry)
+            # The worker of a named channel has no client that could reload.
+            gap = self.limits._serialize_gap() if "!" in channel else None
+            self._mailboxes[channel] = Mailbox(capacity, self.limits.expiry, gap)
         return self._mailboxes[channel]
 
-    def _listen(
-        self, topic: str, deliver: Callable[[str, bytes], None], name: str = ""
-    ) -> Unsubscribe:
-        return self._reader.listen(topic, partial(_on_message, deliver, name))
+    def _listen_to_group(self, name: str) -> Unsubscribe:
+        return self._reader.listen(self.topic("g", name), partial(self._on_group_message, name))
+
+    def _on_group_message(self, name: str, message: Change) -> None:
+        if fields := self._read(message, self._groups[name].channels, str, bytes):
+            self.put_group(name, fields[1])
+
+    def _on_named_message(self, channel: str, message: Change) -> None:
+        if fields := self._read(message, (), str, bytes):
+            self._put_or_log(channel, fields[1])
+
+    def _on_channel_message(self, message: Change) -> None:
+        if fields := self._read(message, self._mailboxes, str, bytes):
+            self._put_or_log(*fields)
+
+    def _read(self, message: Change, channels: Iterable[str], *types: type) -> list[Any] | None:
+        """Returns the fields of a message, or reports a gap to the channels that it affects."""
+        if not message.gap:
+            return _unpack(message, *types)
+        log_gap(message)
+        self._put_gap(channels)
+        return None
+
+    def _put_gap(self, channels: Iterable[str]) -> None:
+        mailboxes = [self._mailbox(channel) for channel in channels]
+        for mailbox in mailboxes:
+            mailbox.put_gap()
+        wake(mailbox for mailbox in mailboxes if mailbox.unread())
 
     def _put_or_log(self, channel: str, body: bytes) -> None:
         if not self.put(channel, body):
             logger.warning("dropped a message, because channel %r is over capacity", channel)
+            self._put_gap([channel])
 
     def _forward(self, channel: str, body: bytes) -> bool:
         """Passes a group message to another process that receives on a named channel, if any."""
@@ -253,17 +305,41 @@ class Router:
             logger.warning("cannot forward a group message to channel %r: %s", channel, error)
             return False
 
+    def _on_membership_message(self, message: Change) -> None:
+        if fields := self._read(message, self._mailboxes, bool, str, str):
+            self._change_membership(*fields)
+
+    def _change_membership(self, is_added: bool, name: str, channel: str) -> None:
+        if not name:
+            self._put_gap([channel])
+        elif not is_added:
+            # After an outage, an addition and more messages may be queued right behind this
+            # removal. Ending the group's listener now would drop those messages.
+            self.discard(name, channel, keep_listening=True)
+        else:
+            try:
+                self.add(name, channel)
+                self._failed_additions.pop(name, None)
+            except errors.GossipError as error:
+                logger.warning("cannot add channel %r to group %r: %s", channel, name, error)
+                self._failed_additions[name] = error
+
     def _on_membership_request(self, request: Change) -> None:
-        if fields := _unpack(request, bool, str, str):
-            is_added, name, channel = fields
-            # The caller's earlier messages must see the old membership.
-            self._reader.catch_up()
-            if not is_added:
-                self.discard(name, channel)
-            elif not (group := self.add(name, channel)).is_announced:
-                # The caller may send to the group as soon as it has the reply.
-                self.node.wait_listening(TIMEOUT)
-                group.is_announced = True
+        # This handler also gets the plain messages, which the reader handles.
+        fields = _unpack(request, bool, str, str) if request.seq else None
+        if fields is None:
+            return
+        name = fields[1]
+        self._reader.catch_up()
+        with self._lock:
+            self._change_membership(*fields)
+            if error := self._failed_additions.pop(name, None):
+                raise error
+            group = self._groups.get(name)
+        if group is not None and not group.is_announced:
+            # The caller may send to the group as soon as it has the reply.
+            self.node.wait_listening(TIMEOUT)
+            group.is_announced = True
 
     def _leave_groups(self, channel: str) -> None:
         for name in list(self._mailboxes[channel].groups):
@@ -275,6 +351,9 @@ class Router:
         if now - self._last_sweep < min(limits.expiry, limits.group_expiry, READER_TIMEOUT):
             return
         self._last_sweep = now
+        for name, group in list(self._groups.items()):
+            if not group.channels and now - group.last_removal > READER_TIMEOUT:
+                self._groups.pop(name).unsubscribe()
         for channel, mailbox in list(self._mailboxes.items()):
             if mailbox.waiters:
                 continue
@@ -291,10 +370,3 @@ def _stop_listening(mailbox: Mailbox) -> None:
     if mailbox.unsubscribe is not None:
         mailbox.unsubscribe()
         mailbox.unsubscribe = None
-
-
-def _on_message(deliver: Callable[[str, bytes], None], name: str, message: Change) -> None:
-    if message.gap:
-        log_gap(message)
-    elif fields := _unpack(message, str, bytes):
-        deliver(name or fields[0], fields[1])

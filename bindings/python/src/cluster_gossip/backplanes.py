@@ -14,7 +14,7 @@ from contextlib import contextmanager
 from typing import Iterator
 
 from . import errors
-from ._backplane import TIMEOUT, logger, open_nodes, retire_nodes
+from ._backplane import TIMEOUT, check_reachable, logger, open_nodes, retire_nodes
 from ._times import Seconds
 
 __all__ = ["aclose", "close", "wait_sent", "wait_sent_async"]
@@ -24,12 +24,14 @@ def wait_sent(timeout: Seconds = TIMEOUT) -> bool:
     """Waits until the messages sent so far no longer depend on this process.
 
     The adapters remain usable, so this is safe in a process that serves clients. If a receiver has
-    not acknowledged a node's messages within ``timeout``, it logs a warning and returns False.
+    not acknowledged a node's messages within ``timeout``, or is unreachable, it logs a warning and
+    returns False.
     """
     failures: list[Exception] = []
     for node in open_nodes():
         with _collecting(failures):
             node.wait_sent(timeout)
+            check_reachable(node)
     return not failures
 
 
@@ -39,6 +41,7 @@ async def wait_sent_async(timeout: Seconds = TIMEOUT) -> bool:
     for node in open_nodes():
         with _collecting(failures):
             await node.wait_sent_async(timeout)
+            check_reachable(node)
     return not failures
 
 

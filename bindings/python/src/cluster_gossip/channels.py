@@ -3,7 +3,7 @@
     CHANNEL_LAYERS = {
         "default": {
             "BACKEND": "cluster_gossip.channels.GossipChannelLayer",
-            "CONFIG": {"cluster": "chat"},
+            "CONFIG": {"cluster": "chat", "ordered": True},
         },
     }
 
@@ -22,7 +22,7 @@ from channels.exceptions import ChannelFull, MessageTooLarge  # type: ignore
 from channels.layers import BaseChannelLayer, channel_layers  # type: ignore
 
 from . import backplanes, errors
-from ._backplane import TIMEOUT, Backplane, logger, setup_lock
+from ._backplane import TIMEOUT, Backplane, check_ordered, logger, setup_lock
 from ._channel_router import Router, owner_of, pack
 from ._node import Node
 from ._settings import takes_secrets
@@ -41,6 +41,9 @@ _routers: dict[tuple[object, str], Router] = {}
 class GossipChannelLayer(BaseChannelLayer):  # type: ignore[misc]
     """Sends each message directly to the workers that have a receiver for it.
 
+    - ``ordered`` makes a send wait until its receivers have queued the message, which then precedes
+      the later sends of every process.
+    - ``gap_message`` is delivered to each consumer that may have missed messages.
     - ``prefix`` separates several layers in one cluster.
     - ``expiry`` is the TTL of an unread message, in seconds.
     - ``group_expiry`` is how long a channel that nobody reads stays in its groups, in seconds.
@@ -55,6 +58,8 @@ class GossipChannelLayer(BaseChannelLayer):  # type: ignore[misc]
     def __init__(
         self,
         *,
+        ordered: bool = False,
+        gap_message: Mapping[str, Any] | None = None,
         prefix: str = "asgi",
         expiry: float = 60,
         group_expiry: float = 86400,
@@ -68,6 +73,11 @@ class GossipChannelLayer(BaseChannelLayer):  # type: ignore[misc]
         for name, value in (*limits.items(), *(channel_capacity or {}).items()):
             if not (isinstance(value, (int, float)) and value > 0):
                 raise ValueError(f"the limit {name!r} must be a positive number, got {value!r}")
+        has_type = isinstance(gap_message, Mapping) and "type" in gap_message
+        if gap_message is not None and not has_type:
+            raise TypeError(f'gap_message must be a dictionary with a "type", got {gap_message!r}')
+        self._ordered = check_ordered(ordered)
+        self._gap_message = gap_message
         super().__init__(expiry=expiry, capacity=capacity)
         self.channel_capacity = self.compile_capacities(channel_capacity or {})
         self.prefix, self.group_expiry = prefix, group_expiry
@@ -88,6 +98,7 @@ class GossipChannelLayer(BaseChannelLayer):  # type: ignore[misc]
         """Sends to a channel. Raises ChannelFull only if the channel is full in this process."""
         self.require_valid_channel_name(channel)
         router, owner, body = self._router(), owner_of(channel), self.serialize(message)
+        self._catch_up()
         is_local = owner == router.id
         if owner is None:
             is_local = not await self._send(router.topic("c", channel), pack("", body), True)
@@ -98,8 +109,7 @@ class GossipChannelLayer(BaseChannelLayer):  # type: ignore[misc]
             await self._send(router.topic("p", owner), pack(channel, body))
         if is_local and not router.put(channel, body):
             raise ChannelFull(channel)
-        # Sending rarely waits, so a loop of sends would otherwise starve the other tasks.
-        await asyncio.sleep(0)
+        await self._finish_send(is_remote=not is_local)
 
     async def receive(self, channel: str) -> Any:
         """Waits for a channel's next message. Cancelling the wait loses no message."""
@@ -118,6 +128,7 @@ class GossipChannelLayer(BaseChannelLayer):  # type: ignore[misc]
     async def group_add(self, group: str, channel: str) -> None:
         """Adds a channel to a group. The channel gets every message sent after this returns."""
         if not await self._ask_owner(True, group, channel):
+            self._catch_up()
             joined = self._router().add(group, channel)
             if not joined.is_announced:
                 await self.get_node().wait_listening_async(TIMEOUT)
@@ -126,15 +137,17 @@ class GossipChannelLayer(BaseChannelLayer):  # type: ignore[misc]
     async def group_discard(self, group: str, channel: str) -> None:
         """Removes a channel from a group, if it is a member."""
         if not await self._ask_owner(False, group, channel):
+            self._catch_up()
             self._router().discard(group, channel)
 
     async def group_send(self, group: str, message: Mapping[str, Any]) -> None:
         """Sends to every channel in a group, except those that are full."""
         self.require_valid_group_name(group)
         router, body = self._router(), self.serialize(message)
-        await self._send(router.topic("g", group), pack("", body))
+        self._catch_up()
+        receivers = await self._send(router.topic("g", group), pack("", body))
         router.put_group(group, body)
-        await asyncio.sleep(0)
+        await self._finish_send(is_remote=receivers > 0)
 
     async def flush(self) -> None:
         """Discards the unread messages and group memberships of this process."""
@@ -156,6 +169,19 @@ class GossipChannelLayer(BaseChannelLayer):  # type: ignore[misc]
     def deserialize(self, message: bytes) -> Any:
         """Decodes a message. Raises ValueError or TypeError if it is malformed."""
         return msgpack.unpackb(message, strict_map_key=False)
+
+    def _serialize_gap(self) -> bytes | None:
+        return None if self._gap_message is None else self.serialize(self._gap_message)
+
+    def _catch_up(self) -> None:
+        if self._ordered:
+            self._router().catch_up()
+
+    async def _finish_send(self, is_remote: bool) -> None:
+        if self._ordered and is_remote:
+            await self._backplane.wait_delivered_async()
+        # A send may not have waited at all, so a loop of sends could starve the other tasks.
+        await asyncio.sleep(0)
 
     def _router(self) -> Router:
         # A forked child must not use the channels of its parent.
@@ -184,15 +210,21 @@ class GossipChannelLayer(BaseChannelLayer):  # type: ignore[misc]
         router, owner = self._router(), owner_of(channel)
         if owner is None or owner == router.id:
             return False
-        await router.node.wait_synced_async(TIMEOUT)
+        topic = router.topic("m", owner)
+        await self._send(topic, pack(is_added, group, channel))
         try:
-            await router.node.request_async(
-                router.topic("m", owner), pack(is_added, group, channel)
-            )
+            await router.node.request_async(topic, pack(False, group, ""))
+            return True
         except errors.NotFoundError:
-            pass  # The channel has ended with its process. Applications often keep stale names.
+            # The owner is unreachable, and gets the change when it returns. Or it has exited, which
+            # is no error, because applications often keep stale channel names.
+            pass
         except errors.TimeoutError as error:
             logger.warning("channel %r did not confirm a change of %r: %s", channel, group, error)
+        listeners = router.node.listeners_with_grace
+        if is_added and set(listeners(topic)) - set(listeners(router.topic("g", group))):
+            # Nobody queues the group's messages for the owner until it has applied the change.
+            await self._send(topic, pack(False, "", channel))
         return True
 
 

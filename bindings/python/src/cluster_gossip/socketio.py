@@ -1,7 +1,7 @@
 """Client managers for python-socketio and Flask-SocketIO that need no Redis server.
 
-    socketio.Server(client_manager=GossipManager(cluster="chat"))
-    socketio.AsyncServer(client_manager=AsyncGossipManager(cluster="chat"))
+    socketio.Server(client_manager=GossipManager(cluster="chat", ordered=True))
+    socketio.AsyncServer(client_manager=AsyncGossipManager(cluster="chat", ordered=True))
 
 ``pip install cluster-gossip[socketio]`` installs the dependencies.
 """
@@ -9,6 +9,7 @@
 from __future__ import annotations
 
 import asyncio
+import inspect
 import json as standard_json
 import logging
 from contextlib import suppress
@@ -17,12 +18,21 @@ from typing import TYPE_CHECKING, Any, AsyncIterator, Callable, Iterator
 from socketio import PubSubManager  # type: ignore
 from socketio.async_pubsub_manager import AsyncPubSubManager  # type: ignore
 
-from . import _green, errors
-from ._backplane import TIMEOUT, Backplane, log_gap, log_malformed, logger, setup_lock
+from . import _green, _socketio_codec, errors
+from ._backplane import (
+    TIMEOUT,
+    Backplane,
+    check_ordered,
+    log_gap,
+    log_malformed,
+    logger,
+    setup_lock,
+)
 from ._feeds import AsyncChanges, Changes
 from ._node import Node
 from ._records import Change
 from ._settings import takes_secrets
+from ._socketio_backlog import Backlog
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack
@@ -52,9 +62,17 @@ class _Manager:
         write_only: bool = False,
         logger: logging.Logger | None = None,
         json: Any = None,
+        ordered: bool = False,
+        on_gap: Callable[[], object] | None = None,
         node: Node | None = None,
         **settings: Unpack[Settings],
     ) -> None:
+        if on_gap is not None and not callable(on_gap):
+            raise TypeError(f"on_gap must be a function without arguments, got {on_gap!r}")
+        if inspect.iscoroutinefunction(on_gap) and not isinstance(self, AsyncPubSubManager):
+            raise TypeError(f"on_gap is the coroutine function {on_gap!r}: use AsyncGossipManager")
+        self._ordered = check_ordered(ordered)
+        self._on_gap = on_gap or (lambda: None)
         super().__init__(channel, write_only, logger)  # type: ignore[call-arg]
         self.json: Any = json or getattr(self, "json", standard_json)
         self._backplane = Backplane(node, settings)
@@ -62,6 +80,9 @@ class _Manager:
         # The node on which the manager listens, and whether the other servers know that.
         self._listening_node: Node | None = None
         self._accepts_clients = write_only
+        self._backlog: Backlog | None = None
+        # Whether clients were connected while the node was replaced.
+        self._starts_with_gap = False
 
     def get_node(self) -> Node:
         """Returns this process's node, and opens it if necessary."""
@@ -70,6 +91,18 @@ class _Manager:
     def _needs_listener(self) -> bool:
         """Whether the manager has never listened, or its node has been replaced since."""
         return not self.write_only and self._listening_node is not self.get_node()
+
+    def _begin_listening(self, node: Node) -> None:
+        self._starts_with_gap = self._listening_node is not None and bool(self.rooms)
+        self._listening_node = node
+        self._backlog = Backlog(node, self._topic)
+        self._accepts_clients = False
+
+    def _backlog_ahead_of(self, runner: object) -> Backlog | None:
+        """Returns the backlog that an emit of this thread, greenlet or task must not overtake."""
+        if self._ordered and self.rooms and self._backlog and self._backlog.runner is not runner:
+            return self._backlog
+        return None
 
     def _awaits_callback(self, data: dict[str, Any]) -> bool:
         return bool(data.get("callback")) and self._listening_node is not None
@@ -82,29 +115,27 @@ class _Manager:
         except errors.GossipError as error:
             logger.error("stopped receiving from other Socket.IO servers: %s", error)
 
-    def _encode(self, data: dict[str, Any]) -> bytes:
-        text = self.json.dumps(data)
-        return text.encode() if isinstance(text, str) else bytes(text)
-
-    def _decode(self, message: Change) -> dict[str, Any] | None:
+    def _decode(self, message: Change, backlog: Backlog) -> dict[str, Any] | None:
+        if backlog.advance(message):
+            return None
         if message.gap:
             log_gap(message)
             return None
         try:
-            data = self.json.loads(message.value)
-            if not isinstance(data, dict) or "method" not in data:
-                raise ValueError("not a Socket.IO message")
-        except (ValueError, TypeError, RecursionError) as error:
+            return _socketio_codec.decode(self.json, message.value)
+        except (ValueError, TypeError, LookupError, RecursionError) as error:
             log_malformed(message, error)
             return None
-        return data
 
 
 class GossipManager(_Manager, PubSubManager):  # type: ignore[misc]
     """Replaces ``socketio.RedisManager``, and takes the same arguments except the Redis options.
 
-    ``node`` is an open node to use. Otherwise the manager opens a node on first use, with the
-    remaining arguments and the ``CLUSTER_GOSSIP_*`` variables. ``cluster`` is required.
+    - ``ordered`` makes an emit wait until the other servers have queued the event, which then
+      precedes the later emits of every process.
+    - ``on_gap`` is called without arguments when this server's clients may have missed events.
+    - ``node`` is an open node to use. Otherwise the manager opens a node on first use, with the
+      remaining arguments and the ``CLUSTER_GOSSIP_*`` variables. ``cluster`` is required.
     """
 
     _messages: Changes | None = None
@@ -118,8 +149,7 @@ class GossipManager(_Manager, PubSubManager):  # type: ignore[misc]
             if self._needs_listener():
                 node = self.get_node()
                 self._messages = node.listen(self._topic)
-                self._listening_node = node
-                self._accepts_clients = False
+                self._begin_listening(node)
                 super().initialize()
 
     def pre_connect(self, *arguments: Any) -> Any:
@@ -143,13 +173,36 @@ class GossipManager(_Manager, PubSubManager):  # type: ignore[misc]
         if self._awaits_callback(data):
             self._wait_listening()
         # Includes this node, because a write-only manager may share it with a server.
-        self._backplane.send(self._topic, self._encode(data))
+        self._backplane.send(self._topic, _socketio_codec.encode(self.json, data))
+        if self._ordered:
+            self._backplane.wait_delivered()
+
+    def _handle_emit(self, message: dict[str, Any]) -> None:
+        if backlog := self._backlog_ahead_of(_green.current_runner()):
+            backlog.wait()
+        super()._handle_emit(message)
+
+    def _report_gap(self) -> None:
+        try:
+            self._on_gap()
+        except Exception:  # noqa: BLE001 (the listener must continue)
+            logger.exception("exception in on_gap")
 
     def _listen(self) -> Iterator[dict[str, Any]]:
         node = self._listening_node
-        assert self._messages is not None and node is not None
+        messages = self._messages
+        backlog = self._backlog
+        assert messages is not None and node is not None and backlog is not None
+        backlog.runner = _green.current_runner()
         try:
-            yield from filter(None, map(self._decode, self._messages))
+            if self._starts_with_gap:
+                node.wait_listening()
+                self._report_gap()
+            for message in messages:
+                if data := self._decode(message, backlog):
+                    yield data
+                elif message.gap:
+                    self._report_gap()
         except errors.GossipError as error:
             logger.error("stopped receiving from other Socket.IO servers: %s", error)
         self._follow(node)
@@ -170,8 +223,7 @@ class AsyncGossipManager(_Manager, AsyncPubSubManager):  # type: ignore[misc]
         if self._needs_listener():
             node = self.get_node()
             self._messages = node.listen_async(self._topic)
-            self._listening_node = node
-            self._accepts_clients = False
+            self._begin_listening(node)
             super().initialize()
 
     async def pre_connect(self, *arguments: Any) -> Any:
@@ -193,17 +245,39 @@ class AsyncGossipManager(_Manager, AsyncPubSubManager):  # type: ignore[misc]
     async def _publish(self, data: dict[str, Any]) -> None:
         if self._awaits_callback(data):
             await self._wait_listening()
-        await self._backplane.send_async(self._topic, self._encode(data))
+        await self._backplane.send_async(self._topic, _socketio_codec.encode(self.json, data))
+        if self._ordered:
+            await self._backplane.wait_delivered_async()
         # Sending rarely waits, so a loop of emits would otherwise starve the other tasks.
         await asyncio.sleep(0)
 
+    async def _handle_emit(self, message: dict[str, Any]) -> None:
+        if backlog := self._backlog_ahead_of(asyncio.current_task()):
+            await backlog.wait_async()
+        await super()._handle_emit(message)
+
+    async def _report_gap(self) -> None:
+        try:
+            if inspect.isawaitable(result := self._on_gap()):
+                await result
+        except Exception:  # noqa: BLE001 (the listener must continue)
+            logger.exception("exception in on_gap")
+
     async def _listen(self) -> AsyncIterator[dict[str, Any]]:
         node = self._listening_node
-        assert self._messages is not None and node is not None
+        messages = self._messages
+        backlog = self._backlog
+        assert messages is not None and node is not None and backlog is not None
+        backlog.runner = asyncio.current_task()
         try:
-            async for message in self._messages:
-                if data := self._decode(message):
+            if self._starts_with_gap:
+                await node.wait_listening_async()
+                await self._report_gap()
+            async for message in messages:
+                if data := self._decode(message, backlog):
                     yield data
+                elif message.gap:
+                    await self._report_gap()
         except errors.GossipError as error:
             logger.error("stopped receiving from other Socket.IO servers: %s", error)
         self._follow(node)
