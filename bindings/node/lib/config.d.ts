@@ -16,4 +16,4 @@ export interface Sources {
 }
 export declare const snakeCase: (name: string) => string;
 export declare function asPairs(settings: object): [string, string][];
-export declare function open(settings: Settings, sources: Sources): number;
+export declare function open(settings: Settings, sources: Sources, start?: (config: number) => number): number;

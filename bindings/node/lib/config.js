@@ -64,7 +64,7 @@ function asPairs(settings) {
     const given = Object.entries((0, convert_1.named)(settings)).filter(([, value]) => value != null);
     return given.map(([name, value]) => [(0, exports.snakeCase)(name), asText(name, value)]);
 }
-function open(settings, sources) {
+function open(settings, sources, start = c.gossip_open) {
     const { text, file, load, env } = sources;
     const config = c.gossip_config_new();
     try {
@@ -79,7 +79,7 @@ function open(settings, sources) {
             c.gossip_config_read_env(config, (0, convert_1.cStrings)(variables, "the environment"));
         for (const [name, value] of asPairs(settings))
             c.gossip_config_set(config, name, value);
-        return c.gossip_open(config);
+        return start(config);
     }
     finally {
         c.gossip_config_free(config);

@@ -37,7 +37,11 @@ export function asPairs(settings: object): [string, string][] {
   return given.map(([name, value]) => [snakeCase(name), asText(name, value)]);
 }
 
-export function open(settings: Settings, sources: Sources): number {
+export function open(
+  settings: Settings,
+  sources: Sources,
+  start: (config: number) => number = c.gossip_open,
+): number {
   const { text, file, load, env } = sources;
   const config = c.gossip_config_new();
   try {
@@ -47,7 +51,7 @@ export function open(settings: Settings, sources: Sources): number {
     const variables = Object.entries(env ? process.env : {}).map((pair) => pair.join("="));
     if (env) c.gossip_config_read_env(config, cStrings(variables, "the environment"));
     for (const [name, value] of asPairs(settings)) c.gossip_config_set(config, name, value);
-    return c.gossip_open(config);
+    return start(config);
   } finally {
     c.gossip_config_free(config);
   }

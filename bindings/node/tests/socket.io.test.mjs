@@ -8,6 +8,7 @@ import { createServer } from "node:http";
 import { test } from "node:test";
 import { promisify } from "node:util";
 import { deserialize, serialize } from "node:v8";
+import { Worker } from "node:worker_threads";
 import { createAdapter, waitSent } from "cluster-gossip/socket.io";
 import { Server } from "socket.io";
 import { io as connect } from "socket.io-client";
@@ -58,6 +59,7 @@ test("invalid options are reported", async (t) => {
   for (const [options, message] of [
     [{ node, cluster: "chat" }, /got a node and cluster/],
     [{ node, requestsTimeout: 0 }, /requestsTimeout/],
+    [{ node, onGap: "reload" }, /onGap/],
     [{ node }, /already listens/],
   ]) {
     assert.throws(() => new Server({ adapter: createAdapter(options) }), { ...INVALID, message });
@@ -200,4 +202,44 @@ slowTest("a custom parser keeps other types", async (t) => {
   const [a, b] = await servers(t, 2, { parser: { encode: serialize, decode: deserialize } });
   a.io.serverSideEmit("when", new Date(0));
   assert.deepEqual(await once(b.io, "when"), [new Date(0)]);
+});
+
+slowTest("an empty acknowledgement is undefined, and null stays null", async (t) => {
+  const [a, b] = await servers(t, 2);
+  for (const emitter of [a.client, b.client, b.io]) emitter.on("ask", (args, ack) => ack(...args));
+  for (const args of [[], [null]]) {
+    assert.deepEqual(await a.io.timeout(60_000).emitWithAck("ask", args), [args[0], args[0]]);
+    assert.deepEqual(await a.io.serverSideEmitWithAck("ask", args), [args[0]]);
+  }
+});
+
+slowTest("replies may exceed the message limit and the send buffer", async (t) => {
+  const [a, b] = await servers(t, 2, {}, { maxMessageBuffer: 8 << 20 });
+  b.socket.data = randomBytes(9_000_000);
+  const emitter = new Server({ adapter: createAdapter({ node: a.node, writeOnly: true }) });
+  const fetch = (io) => io.timeout(60_000).in(b.socket.id).fetchSockets();
+  for (const [socket] of await Promise.all([a.io, a.io, emitter].map(fetch))) {
+    assert.ok(socket.data.equals(b.socket.data));
+  }
+});
+
+slowTest("emitters in worker threads share a node that outlives them", async (t) => {
+  const [b] = await servers(t, 1);
+  const cluster = b.node.setting("cluster");
+  const options = { cluster, seeds: b.node.address, bind: "127.0.0.1:0", writeOnly: true };
+  const script = `const { parentPort, workerData } = require("node:worker_threads");
+    const load = require("node:module").createRequire(${JSON.stringify(import.meta.url)});
+    const { createAdapter, waitSent } = load("cluster-gossip/socket.io");
+    const { Server } = load("socket.io");
+    const io = new Server({ adapter: createAdapter(${JSON.stringify(options)}) });
+    io.emit("news", workerData);
+    if (workerData === "exit") process.exit();
+    if (workerData === "terminate") waitSent(io).then(() => parentPort.postMessage("sent"));`;
+  for (const workerData of ["exit", "terminate", "return"]) {
+    const worker = new Worker(script, { eval: true, workerData });
+    worker.on("message", () => worker.terminate());
+    await once(worker, "exit");
+    assert.deepEqual(await b.next(), [workerData]);
+  }
+  assert.equal(b.node.members({ departed: true }).length, 2);
 });

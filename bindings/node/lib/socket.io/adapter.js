@@ -114,7 +114,12 @@ class GossipAdapter extends socket_io_adapter_1.Adapter {
             case "emitWithAck": {
                 const [, target, args, id] = command;
                 const counts = [];
-                const ack = (response) => this.backplane.send(this.nsp.name, ["ack", id, response], sender);
+                const ack = (response) => {
+                    // JSON would turn undefined into null.
+                    const reply = response === undefined ? ["ack", id] : ["ack", id, response];
+                    if (id)
+                        this.backplane.send(this.nsp.name, reply, sender);
+                };
                 super.broadcastWithAck(eventPacket(args), (0, commands_1.fromTarget)(target), (n) => counts.push(n), ack);
                 return counts;
             }

@@ -2,6 +2,7 @@
 "use strict";
 Object.defineProperty(exports, "__esModule", { value: true });
 exports.fromTarget = exports.toTarget = void 0;
+exports.withoutResponse = withoutResponse;
 exports.validate = validate;
 const toTarget = ({ rooms, except = new Set(), flags = {} }) => [
     [...rooms],
@@ -15,6 +16,13 @@ const fromTarget = ([rooms, except, flags]) => ({
     flags,
 });
 exports.fromTarget = fromTarget;
+/** If a request carries an event, returns the command for a server whose response is not awaited. */
+function withoutResponse(command) {
+    // Handlers still get their callback. No caller has the empty ID, so late responses are ignored.
+    if (command[0] === "emitWithAck")
+        return ["emitWithAck", command[1], command[2], ""];
+    return command[0] === "serverSideEmitWithAck" ? command : undefined;
+}
 const isList = (value) => Array.isArray(value);
 const isString = (value) => typeof value === "string";
 // A target without its room list would select every client.
@@ -25,6 +33,7 @@ const SHAPES = {
     emit: [isTarget, isEvent],
     emitWithAck: [isTarget, isEvent, isString],
     ack: [isString],
+    page: [isString, Number.isSafeInteger],
     join: [isTarget, isList],
     leave: [isTarget, isList],
     disconnect: [isTarget],

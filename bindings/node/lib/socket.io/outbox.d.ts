@@ -3,7 +3,7 @@
 export declare const READY_TIMEOUT_MS = 15000;
 interface Pending {
     size: number;
-    deadline: number;
+    added: number;
     send(): void;
     fail(error: unknown): void;
 }
@@ -14,6 +14,7 @@ export declare class Outbox {
     /** Resolves when every message added so far is sent or has failed. */
     drained: Promise<void>;
     private readonly queue;
+    private lastSent;
     constructor(node: number);
     /** Calls `send` now, and again later if the node is not synced or its buffer is full. */
     add(size: number, send: Pending["send"], fail: Pending["fail"]): void;

@@ -60,12 +60,13 @@ class Outbox {
     /** Resolves when every message added so far is sent or has failed. */
     drained = Promise.resolve();
     queue = new Set();
+    lastSent = 0;
     constructor(node) {
         this.node = node;
     }
     /** Calls `send` now, and again later if the node is not synced or its buffer is full. */
     add(size, send, fail) {
-        this.queue.add({ size, send, fail, deadline: performance.now() + exports.READY_TIMEOUT_MS });
+        this.queue.add({ size, send, fail, added: performance.now() });
         if (!waiting.has(this))
             this.drained = this.drain();
     }
@@ -90,11 +91,17 @@ class Outbox {
     /** Yields a watch whenever the oldest message has to wait. */
     *sendAll() {
         for (const message of this.queue) {
-            const send = () => (message.send(), this.queue.delete(message));
+            const send = () => {
+                message.send();
+                this.lastSent = performance.now();
+                return this.queue.delete(message);
+            };
             try {
                 while (this.queue.has(message) && !(0, errors_1.attempt)(send, "NOT_READY", "LIMIT")) {
                     const watch = c.gossip_watch_node(this.node, k.WAIT_SEND_ROOM, message.size, undefined);
-                    const timeout = Math.max(0, Math.ceil(message.deadline - performance.now()));
+                    // A queue that moves drops nothing, however slow the link is.
+                    const deadline = Math.max(message.added, this.lastSent) + exports.READY_TIMEOUT_MS;
+                    const timeout = Math.max(0, Math.ceil(deadline - performance.now()));
                     yield { message, watch, timeout };
                 }
             }

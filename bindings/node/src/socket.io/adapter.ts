@@ -7,8 +7,9 @@ import { randomUUID } from "node:crypto";
 import type { Namespace, Socket } from "socket.io";
 import { Adapter, type BroadcastOptions, type Room, type SocketId } from "socket.io-adapter";
 import { invalid } from "../convert";
-import type { Backplane, Responses } from "./backplane";
+import type { Backplane } from "./backplane";
 import { type Command, fromTarget, toTarget } from "./commands";
+import type { Responses } from "./requests";
 
 type Packet = { type: number; data: unknown[] };
 type Callback = (response: unknown) => void;
@@ -141,8 +142,11 @@ export class GossipAdapter extends Adapter {
       case "emitWithAck": {
         const [, target, args, id] = command;
         const counts: number[] = [];
-        const ack: Callback = (response) =>
-          this.backplane.send(this.nsp.name, ["ack", id, response], sender);
+        const ack: Callback = (response) => {
+          // JSON would turn undefined into null.
+          const reply: Command = response === undefined ? ["ack", id] : ["ack", id, response];
+          if (id) this.backplane.send(this.nsp.name, reply, sender);
+        };
         super.broadcastWithAck(eventPacket(args), fromTarget(target), (n) => counts.push(n), ack);
         return counts;
       }

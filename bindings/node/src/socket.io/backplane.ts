@@ -4,39 +4,36 @@
 // those clients wait until the cluster knows of the new listener.
 import type { Changes } from "../changes";
 import type { AttachedNode } from "../cluster";
-import { integer, invalid } from "../convert";
+import { callable, integer, invalid } from "../convert";
 import { attempt, GossipError, tolerate } from "../errors";
-import * as c from "../generated/calls";
-import * as k from "../generated/constants";
 import type { Change } from "../generated/records";
 import { Node } from "../node";
-import { wait } from "../wait";
 import { type Command, validate } from "./commands";
+import { openNode } from "./open";
 import type { AdapterOptions } from "./options";
 import { failAtExit, Outbox, READY_TIMEOUT_MS } from "./outbox";
 import { jsonParser, type Parser } from "./parser";
-
-/** `error` is set if a running server has not responded. */
-export type Responses = { values: unknown[]; error?: Error };
+import { EXTENDED, Replies, REQUEST_MAX_MS } from "./replies";
+import { Request, type Responses } from "./requests";
 
 interface Receiver {
   execute(command: Command, sender: string): unknown;
 }
 
-// The library's limit.
-const REQUEST_MAX_MS = 60_000;
 // Asynchronous disconnect handlers can emit for this long after io.close().
 const LINGER_MS = 2_000;
 
 export class Backplane {
   readonly writeOnly: boolean;
-  private readonly node: AttachedNode;
+  readonly node: AttachedNode;
+  readonly topic: string;
+  readonly parser: Parser;
+  readonly outbox: Outbox;
   private readonly ownNode?: Node;
-  private readonly topic: string;
   private readonly requestsTimeout: number;
-  private readonly parser: Parser;
+  private readonly replies: Replies;
   private readonly logger: NonNullable<AdapterOptions["logger"]>;
-  private readonly outbox: Outbox;
+  private readonly onGap?: () => unknown;
   private readonly receivers = new Map<string, Receiver>();
   private readonly subscriptions: Changes[] = [];
   private readonly warnings?: Changes;
@@ -44,7 +41,7 @@ export class Backplane {
   private hasDropped = false;
 
   constructor(options: AdapterOptions) {
-    const { node, topic, writeOnly, requestsTimeout, parser, logger, ...settings } = options;
+    const { node, topic, writeOnly, requestsTimeout, parser, logger, onGap, ...settings } = options;
     const unused = node && Object.keys(settings).join(", ");
     if (unused) invalid(`pass either a node or settings, got a node and ${unused}`);
     this.topic = topic ?? "socket.io";
@@ -53,9 +50,13 @@ export class Backplane {
     integer(this.requestsTimeout, 1, REQUEST_MAX_MS + 1, "requestsTimeout");
     this.parser = parser ?? jsonParser;
     this.logger = logger ?? console;
-    this.node = node ?? (this.ownNode = new Node({ backplane: true, ...settings }, { env: true }));
+    if (onGap != null) callable(onGap, "onGap");
+    this.onGap = onGap;
+    this.replies = new Replies(this.parser);
+    this.node = node ?? openNode(settings, this.writeOnly);
+    if (!node && this.node instanceof Node) this.ownNode = this.node;
     this.outbox = new Outbox(this.node.handle);
-    this.warnings = this.ownNode?.changes({ kinds: ["warning"] });
+    if (!node) this.warnings = this.node.changes({ kinds: ["warning"] });
     if (!this.writeOnly) this.listen();
   }
 
@@ -85,6 +86,7 @@ export class Backplane {
     this.hasDropped = false;
     try {
       await this.node.waitSent({ timeout });
+      this.checkReachable();
       return isComplete;
     } catch (error) {
       if (!(error instanceof GossipError)) throw error;
@@ -133,22 +135,8 @@ export class Backplane {
 
   /** Collects the responses of all other servers, except for servers that stop meanwhile. */
   async request(namespace: string, command: Command, timeout?: number): Promise<Responses> {
-    const data = this.parser.encode([namespace, ...command]);
     const ms = Math.min(timeout || this.requestsTimeout, REQUEST_MAX_MS);
-    const [{ handle }, flags] = [this.node, k.sendFlags({ noSelf: !this.writeOnly })];
-    // Unlike node.requestAll(), this fails synchronously, so the outbox can keep the order.
-    const start = () =>
-      c.gossip_watch_request(handle, undefined, this.topic, k.VALUE_BYTES, "", data, flags, ms);
-    const watch = await new Promise<number | undefined>((resolve, reject) => {
-      this.outbox.add(data.length, () => resolve(attempt(start, "NOT_FOUND")), reject);
-    });
-    if (watch === undefined) return { values: [] };
-    try {
-      await wait(watch, {}, (brief) => c.gossip_watch_wait(watch, brief, 0));
-      return this.combine(c.gossip_watch_replies(watch));
-    } finally {
-      c.gossip_watch_free(watch);
-    }
+    return new Request(this, namespace, ms).run(command);
   }
 
   warn(what: string, cause: unknown): void {
@@ -156,27 +144,16 @@ export class Backplane {
     this.logger.warn(`cluster-gossip: ${what}: ${String(cause)}`.replace(/\p{Cc}/gu, " "));
   }
 
-  private combine(replies: Change[]): Responses {
-    const withStatus = (status: number) => replies.filter(({ code }) => code === status);
-    const lists = withStatus(k.ReplyStatus.ok).map((reply) => this.readResponse(reply));
-    const values = lists.flat();
-    const [failed] = withStatus(k.ReplyStatus.failed);
-    if (failed) return { values, error: new Error(`${failed.member} failed: ${failed.text}`) };
-    const expected = lists.length + withStatus(k.ReplyStatus.silent).length;
-    if (lists.length === expected) return { values };
-    // Applications match this text, which the Redis adapter uses too.
-    const text = `timeout reached: only ${lists.length} responses received out of ${expected}`;
-    return { values, error: new Error(text) };
-  }
-
-  private readResponse({ member, raw }: Change): unknown[] {
-    try {
-      const list = this.parser.decode(raw);
-      if (!Array.isArray(list)) throw new TypeError("it is not a list");
-      return list;
-    } catch (error) {
-      this.warn(`dropped a malformed response from ${member}`, error);
-      return [];
+  /** Throws if the node keeps events for a server, which `node.waitSent` skips. */
+  private checkReachable(): void {
+    const kept = this.node.listenersWithGrace(this.topic);
+    const alive = new Set(this.node.listeners(this.topic));
+    const member = kept.find((id) => !alive.has(id));
+    if (member && this.node.metrics().direct_message_send_buffer_bytes) {
+      throw new GossipError(
+        "TIMEOUT",
+        `${member} is unreachable, and only this process has its events`,
+      );
     }
   }
 
@@ -193,7 +170,7 @@ export class Backplane {
 
   private receive(message: Change): void {
     const { member, raw, gap, seq } = message;
-    if (gap) return this.warn("clients may have missed events", `lost messages from ${member}`);
+    if (gap) return void this.reportGap(member).catch(this.report);
     let parsed;
     try {
       parsed = validate(this.parser.decode(raw));
@@ -203,18 +180,42 @@ export class Backplane {
       return;
     }
     const [namespace, ...command] = parsed;
-    const execute = () => this.receivers.get(namespace)?.execute(command, member);
-    const result = seq ? this.respond(message, execute) : execute();
+    const result = seq
+      ? this.respond(message, namespace, command)
+      : this.receivers.get(namespace)?.execute(command, member);
     if (result instanceof Promise) result.catch(this.report);
   }
 
-  private async respond(request: Change, execute: () => unknown): Promise<void> {
+  private async reportGap(member: string): Promise<void> {
+    this.warn("clients may have missed events", `lost messages from ${member}`);
+    await this.onGap?.();
+  }
+
+  private async respond(request: Change, namespace: string, command: Command): Promise<void> {
+    const fail = (error: unknown) => {
+      attempt(
+        () => this.node.replyError(request, String(error)),
+        "LIMIT",
+        "LEFT",
+        "CLOSED",
+        "BANNED",
+        "FAILED",
+      );
+      this.report(error);
+    };
     try {
-      this.node.reply(request, this.parser.encode((await execute()) ?? []));
+      const data = await this.answer(namespace, command, request.member);
+      // Several large replies can fill the send buffer.
+      this.outbox.add(data.length, () => this.node.reply(request, data), fail);
     } catch (error) {
-      this.node.replyError(request, String(error));
-      throw error;
+      fail(error);
     }
+  }
+
+  private async answer(namespace: string, command: Command, sender: string): Promise<Uint8Array> {
+    if (command[0] === "page") return this.replies.page(command[1], command[2]);
+    const values = await this.receivers.get(namespace)?.execute(command, sender);
+    return this.replies.encode((values ?? []) as unknown[], command.at(-1) === EXTENDED);
   }
 
   private readonly logWarning = ({ text }: Change) => this.warn("warning", text);

@@ -5,7 +5,8 @@ export type Target = [rooms: Room[], except: Room[], flags: BroadcastFlags];
 export type Command =
   | ["emit", Target, args: unknown[]]
   | ["emitWithAck", Target, args: unknown[], id: string]
-  | ["ack", id: string, response: unknown]
+  | ["ack", id: string, response?: unknown]
+  | ["page", id: string, offset: number]
   | ["join" | "leave", Target, Room[]]
   | ["disconnect", Target, close: boolean]
   | ["fetchSockets" | "socketIds", Target]
@@ -24,6 +25,13 @@ export const fromTarget = ([rooms, except, flags]: Target): BroadcastOptions => 
   flags,
 });
 
+/** If a request carries an event, returns the command for a server whose response is not awaited. */
+export function withoutResponse(command: Command): Command | undefined {
+  // Handlers still get their callback. No caller has the empty ID, so late responses are ignored.
+  if (command[0] === "emitWithAck") return ["emitWithAck", command[1], command[2], ""];
+  return command[0] === "serverSideEmitWithAck" ? command : undefined;
+}
+
 const isList = (value: unknown): value is unknown[] => Array.isArray(value);
 const isString = (value: unknown) => typeof value === "string";
 // A target without its room list would select every client.
@@ -36,6 +44,7 @@ const SHAPES: Record<Command[0], ((value: unknown) => boolean)[]> = {
   emit: [isTarget, isEvent],
   emitWithAck: [isTarget, isEvent, isString],
   ack: [isString],
+  page: [isString, Number.isSafeInteger],
   join: [isTarget, isList],
   leave: [isTarget, isList],
   disconnect: [isTarget],

@@ -9,7 +9,7 @@ export const READY_TIMEOUT_MS = 15_000;
 
 interface Pending {
   size: number;
-  deadline: number;
+  added: number;
   send(): void;
   fail(error: unknown): void;
 }
@@ -31,12 +31,13 @@ export class Outbox {
   /** Resolves when every message added so far is sent or has failed. */
   drained = Promise.resolve();
   private readonly queue = new Set<Pending>();
+  private lastSent = 0;
 
   constructor(private readonly node: number) {}
 
   /** Calls `send` now, and again later if the node is not synced or its buffer is full. */
   add(size: number, send: Pending["send"], fail: Pending["fail"]): void {
-    this.queue.add({ size, send, fail, deadline: performance.now() + READY_TIMEOUT_MS });
+    this.queue.add({ size, send, fail, added: performance.now() });
     if (!waiting.has(this)) this.drained = this.drain();
   }
 
@@ -62,11 +63,17 @@ export class Outbox {
   /** Yields a watch whenever the oldest message has to wait. */
   private *sendAll(): Generator<{ message: Pending; watch: number; timeout: number }> {
     for (const message of this.queue) {
-      const send = () => (message.send(), this.queue.delete(message));
+      const send = () => {
+        message.send();
+        this.lastSent = performance.now();
+        return this.queue.delete(message);
+      };
       try {
         while (this.queue.has(message) && !attempt(send, "NOT_READY", "LIMIT")) {
           const watch = c.gossip_watch_node(this.node, k.WAIT_SEND_ROOM, message.size, undefined);
-          const timeout = Math.max(0, Math.ceil(message.deadline - performance.now()));
+          // A queue that moves drops nothing, however slow the link is.
+          const deadline = Math.max(message.added, this.lastSent) + READY_TIMEOUT_MS;
+          const timeout = Math.max(0, Math.ceil(deadline - performance.now()));
           yield { message, watch, timeout };
         }
       } catch (error) {
