@@ -16,10 +16,10 @@ from systems import HERE, ROOT
 PYTHON = ROOT / "build/venv-backplanes/bin/python"
 
 
-def start(system: str, count: int, stack: ExitStack) -> tuple[list[Member], list[int]]:
+def start(system: str, count: int, mode: str, stack: ExitStack) -> tuple[list[Member], list[int]]:
     """Returns the workers, and the IDs of all processes including the server."""
     pids, arguments = start_backend(system, stack)
-    script = [str(PYTHON), str(HERE / "channel_worker.py")]
+    script = [str(PYTHON), str(HERE / "channel_worker.py"), mode]
     workers = [spawn(f"worker {n}", [*script, str(n), *arguments], stack) for n in range(count)]
     pids += [worker.process.pid for worker in workers]
     for worker in workers:
@@ -39,9 +39,11 @@ def deliver(sender: Member, readers: list[Member], count: int, size: int, gap_ms
     return (arrived[-1] - sent[0]) / count
 
 
-def measure(system: str, workers: int, messages: int) -> Iterator[tuple[str, Figures]]:
+def measure(
+    system: str, workers: int, messages: int, mode: str = "plain"
+) -> Iterator[tuple[str, Figures]]:
     with ExitStack() as stack:
-        (sender, *others), pids = start(system, workers, stack)
+        (sender, *others), pids = start(system, workers, mode, stack)
         # Lets the traffic of the cluster's startup end.
         time.sleep(3)
         few = messages // 10

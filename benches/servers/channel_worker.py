@@ -1,4 +1,4 @@
-"""A worker for channel_layers.py: channel_worker.py INDEX [REDIS_ADDRESS]
+"""A worker for channel_layers.py: channel_worker.py plain|ordered INDEX [REDIS_ADDRESS]
 
 It prints its channel name, and then answers each command with one line of times in nanoseconds.
 """
@@ -13,13 +13,18 @@ from typing import Any
 
 
 def open_layer() -> Any:
-    if len(sys.argv) > 2:
-        from channels_redis.pubsub import RedisPubSubChannelLayer  # type: ignore
+    is_ordered = sys.argv[1] == "ordered"
+    if len(sys.argv) > 3:
+        from channels_redis import core, pubsub  # type: ignore
 
-        return RedisPubSubChannelLayer(hosts=[f"redis://{sys.argv[2]}"])
+        hosts = [{"address": f"redis://{sys.argv[3]}"}]
+        if is_ordered:
+            # The default capacity would drop most of a burst.
+            return core.RedisChannelLayer(hosts=hosts, capacity=100_000)
+        return pubsub.RedisPubSubChannelLayer(hosts=hosts)
     from cluster_gossip.channels import GossipChannelLayer
 
-    return GossipChannelLayer(cluster="bench")
+    return GossipChannelLayer(cluster="bench", ordered=is_ordered)
 
 
 async def send(layer: Any, group: str, count: int, size: int, gap_ms: int) -> list[int]:
@@ -55,7 +60,7 @@ async def join(layer: Any, channel: str, count: int) -> list[int]:
 
 
 async def main() -> None:
-    layer, index = open_layer(), int(sys.argv[1])
+    layer, index = open_layer(), int(sys.argv[2])
     channel = await layer.new_channel()
     if index:
         await layer.group_add("all", channel)

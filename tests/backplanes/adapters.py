@@ -4,6 +4,10 @@
 connects, and can call join(room) and say(room, text), which sends said(text) to the room.
 
 `APP publish ROOM N` says "0" to "N-1", and exits immediately.
+
+In the Python and Node.js applications, identify() says the client's ID to that client, and
+add(room, ID) and remove(room, ID) change any client's rooms. Clients hear "gap" after a loss.
+`APP fail` says 100 numbered texts of 100 kB, and ends with an unhandled exception.
 """
 
 from __future__ import annotations

@@ -78,7 +78,7 @@ class SocketIOClient(Client):
         if frame == self.PING:
             self.socket.send(self.PONG)
         elif frame.startswith(self.EVENT):
-            self.texts.append(json.loads(frame[2:])[1])
+            self.texts.append(json.loads(frame.lstrip("0123456789"))[1])
         return frame.startswith((self.CONNECT, self.ACK))
 
 

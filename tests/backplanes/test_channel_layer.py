@@ -131,6 +131,37 @@ def test_full_channel(new_layer: NewLayer, caplog: pytest.LogCaptureFixture) -> 
     assert_empty(a, channel)
 
 
+def test_consumer_gets_one_gap_in_place_of_dropped_or_expired_messages(new_layer: NewLayer) -> None:
+    gap = {"type": "gap"}
+    layer = new_layer(capacity=1, gap_message=gap)
+    channel = run(layer.new_channel())
+    run(layer.group_add("room", channel))
+    for message in (ONE, TWO, TWO):
+        run(layer.group_send("room", message))
+    assert [run(layer.receive(channel)) for _ in range(2)] == [ONE, gap]
+    assert_empty(layer, channel)
+
+    hasty = new_layer(expiry=0.01, gap_message=gap)
+    channel = run(hasty.new_channel())
+    run(hasty.group_add("other", channel))
+    run(hasty.group_send("other", ONE))
+    time.sleep(0.02)
+    assert run(hasty.receive(channel)) == gap
+
+
+def test_advised_test_setting_reaches_the_process_of_a_live_server() -> None:
+    guide = (ROOT / "docs/backplanes.md").read_text("utf-8")
+    name, value = re.search(r'In your test settings, \w+ `"(\w+)": "(.+?)"`', guide).groups()
+    layer = GossipChannelLayer(**{"cluster": "chat", name: value})
+    with layer.get_node():
+        channel = run(layer.new_channel())
+        fork = multiprocessing.get_context("fork")
+        child = fork.Process(target=lambda: run(layer.send(channel, ONE)))
+        child.start()
+        child.join(TIMEOUT)
+        assert run(layer.receive(channel)) == ONE
+
+
 def test_burst_larger_than_the_send_buffer_arrives_in_order(new_layer: NewLayer) -> None:
     a, b = new_layer(), new_layer(max_message_buffer="8MiB")
     channel, blob = run(a.new_channel()), os.urandom(1 << 20)
@@ -204,6 +235,8 @@ def test_send_fails_if_no_seed_responds(monkeypatch: pytest.MonkeyPatch) -> None
     ("options", "text"),
     [
         ({}, "cluster name is missing"),
+        ({"cluster": "chat", "ordered": "no"}, "ordered must be True or False, got 'no'"),
+        ({"cluster": "chat", "gap_message": "gap"}, "gap_message must be a dictionary"),
         ({"cluster": "chat", "hosts": []}, "unknown option hosts"),
         ({"cluster": "chat", "capacity": "10"}, "'capacity' must be a positive number, got '10'"),
     ],
@@ -224,8 +257,9 @@ def test_python_examples_of_the_guide_run() -> None:
         assert names["sio"].manager.get_node() is node
 
 
-def test_benchmark_prints_every_row() -> None:
+@pytest.mark.parametrize("script", ["channel_layers.py", "ordered_channels.py"])
+def test_benchmark_prints_every_row(script: str) -> None:
     library = Path(os.environ["CLUSTER_GOSSIP_LIBRARY"]).parent
     options = ["--workers=3", "--messages=20", "--rounds=1", f"--library={library}"]
-    table = subprocess.check_output([ROOT / "benches/servers/channel_layers.py", *options])
+    table = subprocess.check_output([ROOT / "benches/servers" / script, *options])
     assert table.count(b") |\n") == 7

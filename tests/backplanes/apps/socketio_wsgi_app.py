@@ -3,6 +3,7 @@
 The first argument is the async mode: "threading" or "gevent".
 """
 
+import os
 import socket
 import sys
 
@@ -16,10 +17,18 @@ import socketio
 from cluster_gossip.socketio import GossipManager
 from gunicorn.app.base import BaseApplication
 
-server = socketio.Server(async_mode=MODE, client_manager=GossipManager())
+server = socketio.Server(
+    async_mode=MODE,
+    client_manager=GossipManager(
+        ordered=True, on_gap=lambda: server.emit("said", "gap", ignore_queue=True)
+    ),
+)
 server.on("connect", lambda sid, environ, auth: server.enter_room(sid, "all"))
 server.on("join", server.enter_room)
 server.on("say", lambda sid, room, text: server.emit("said", text, to=room))
+server.on("identify", lambda sid: server.emit("said", sid, to=sid))
+server.on("add", lambda sid, room, other: server.enter_room(other, room))
+server.on("remove", lambda sid, room, other: server.leave_room(other, room))
 server.on("ask", lambda sid, other, data: server.call("question", data, to=other))
 server.on("kick", lambda sid, other: server.disconnect(other))
 
@@ -42,5 +51,10 @@ if sys.argv[1] == "publish":
     manager = GossipManager(write_only=True)
     for number in range(int(sys.argv[3])):
         manager.emit("said", str(number), room=sys.argv[2])
+elif sys.argv[1] == "fail":
+    manager = GossipManager(write_only=True)
+    for number in range(100):
+        manager.emit("said", f"{number} {os.urandom(50_000).hex()}")
+    raise RuntimeError("the job has failed")
 else:
     Gunicorn().run()
