@@ -3,7 +3,7 @@
 .DEFAULT_GOAL := help
 .PHONY: help demo test test-all test-dotnet build library check generate bench lint deny fuzz fmt install clean \
 	docs dist dist-test test-native test-windows test-kubernetes \
-	bench-apart bench-costs bench-discovery bench-jobs bench-servers plots \
+	bench-apart bench-costs bench-discovery bench-incidents bench-jobs bench-servers plots \
 	sim-large soak sim-soak sim-small sim-workloads sim-elections sim-coverage mutants model-check
 
 # The bindings, tests and examples look for the library in target/release.
@@ -117,9 +117,16 @@ bench-servers: ## Compares with Redis and NATS, with one process for each member
 	@$(MAKE) --no-print-directory library
 	benches/servers/run.py --json build/bench/servers.json $(OPTIONS) $(ROWS)
 	$(if $(ROWS)$(OPTIONS),,benches/servers/channel_layers.py)
+	$(if $(ROWS)$(OPTIONS),,benches/servers/ordered_channels.py)
 	$(if $(ROWS)$(OPTIONS),,benches/servers/socketio_adapters.py)
 	$(if $(ROWS)$(OPTIONS),,benches/servers/network.py)
 	$(if $(ROWS)$(OPTIONS),,benches/servers/messages.py)
+
+bench-incidents: ## Puts Redis, NATS, etcd and this library through outages, pauses and restarts (ROWS=outage-3: only these; OPTIONS=--help).
+	@tools/setup.sh bench
+	@$(MAKE) --no-print-directory library
+	bindings/go/repo-go build -C benches/incidents/worker -o $(CURDIR)/build/bench/incident-worker .
+	benches/incidents/run.py $(OPTIONS) $(ROWS)
 
 bench-costs: library ## Measures calls beside unrelated state of two sizes (LIBRARY=FOLDER: with the library there).
 	@mkdir -p build/bench

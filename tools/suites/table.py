@@ -106,7 +106,7 @@ def suites(everything: bool) -> list[Step]:
         python("packaging", "tests/repo/installing.py", "setup"),
         python("exports", "tests/repo/exports.py", "setup build"),
         python("monitoring", "tests/repo/monitoring.py", "setup build"),
-        python("tools", "tests/repo/{lines,linters,runner}.py", "setup build"),
+        python("tools", "tests/repo/{bench_incidents,lines,linters,runner}.py", "setup build"),
         Step("mutants-apply", "tools/sim/mutants.py --check", "setup", closing_line),
         Step(
             "lint",
