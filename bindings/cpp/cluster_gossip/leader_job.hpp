@@ -122,7 +122,7 @@ private:
     result<cluster_gossip::leader_job> watch_job(std::string_view name, job_options how,
                                                  std::uint32_t flags) {
         const gossip_node owner = static_cast<const N *>(this)->raw();
-        if (how.retry) flags |= GOSSIP_JOB_RETRY;
+        if (how.retry) flags |= std::uint32_t{GOSSIP_JOB_RETRY};
         return detail::then(
             detail::c::gossip_watch_job(owner, name, detail::c_quorum(how.quorum),
                                         how.lease.count(), how.watchdog.count(), flags),
