@@ -48,6 +48,8 @@ class Host:
                 stdout=output,
                 stderr=errors,
                 bufsize=0,
+                # Linux shares the CPU between sessions, so one busy lab cannot starve another.
+                start_new_session=True,
             )
         self.processes.append(process)
         return process

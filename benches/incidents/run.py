@@ -82,7 +82,7 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("incidents", nargs="*", default=list(INCIDENTS), help=", ".join(INCIDENTS))
     parser.add_argument("--system", action="append", choices=TITLES, help="default: all")
     parser.add_argument("--rounds", type=int, default=3, help="default: 3")
-    parser.add_argument("--parallel", type=int, default=20, help="labs at a time; default: 20")
+    parser.add_argument("--parallel", type=int, default=8, help="labs at a time; default: 8")
     options = parser.parse_args()
     if unknown := set(options.incidents) - INCIDENTS.keys():
         parser.error(f"unknown incident {min(unknown)!r}; choose from {', '.join(INCIDENTS)}")
