@@ -80,8 +80,17 @@ function stop(signal) {
     isStopping = true;
     // The program may exit first, because leaving ends its loops.
     process.on("exit", () => die(signal));
+    process.on("uncaughtException", reportWhileStopping);
     const closing = [...node_1.openNodes.values()].map((node) => node.close());
     void Promise.allSettled(closing).then(() => die(signal));
+}
+// An uncaught error must not cut the drain short. A timer that still uses a leaving node is
+// expected to fail, so that error is not printed.
+function reportWhileStopping(error) {
+    const isExpected = error instanceof errors_1.GossipError && ["LEFT", "CLOSED"].includes(error.code);
+    const hasOwnListener = process.listenerCount("uncaughtException") > 1;
+    if (!isExpected && !hasOwnListener)
+        console.error(error);
 }
 function die(signal) {
     isInstalled = false;

@@ -46,6 +46,20 @@ for (const signal of ["SIGTERM", "SIGINT", "SIGHUP"]) {
   });
 }
 
+test("an uncaught error is reported, and does not end the drain", options, async (t) => {
+  const code = `const { GossipError } = require(${JSON.stringify(PACKAGE)});
+    console.error = (error) => console.log(error.message);
+    await node.runAsLeader("job", { quorum: 0 }, async (lead) => {
+      raise("SIGTERM");
+      await sleep(60_000, undefined, lead).catch(() => {});
+      setTimeout(() => { throw new GossipError("LEFT", "a late send"); });
+      setTimeout(() => { throw new Error("my bug"); });
+      await sleep(50);
+      console.log("stopped");
+    });`;
+  assert.deepEqual(await run(t, code), ["SIGTERM", "my bug\nstopped\n"]);
+});
+
 test("the program's own listener keeps its signal", options, async (t) => {
   const code = `process.on("SIGHUP", async () => {
       await sleep(100);
