@@ -40,6 +40,26 @@ async def work(lead):
         print("stopped")
 asyncio.run(node.run_as_leader_async("job", work, quorum=0))
 """
+ASYNC_JOB_WITH_BACKLOG = """
+import asyncio
+async def main():
+    stopped = asyncio.Event()
+    async def handle(message):
+        await stopped.wait()
+        await asyncio.sleep(0.05)
+        print(message.value)
+    async def work(lead):
+        try:
+            node.send("jobs", 1), node.send("jobs", 2)
+            print("ready")
+            await asyncio.Event().wait()
+        finally:
+            stopped.set()
+    node.reconfigure(leave_timeout=60)
+    node.on_request_async("jobs", handle)
+    await node.run_as_leader_async("job", work, quorum=0)
+asyncio.run(main())
+"""
 JOB_ON_A_THREAD = """
 def work(lead):
     print("ready")
@@ -84,6 +104,7 @@ def assert_left(node):
     [
         pytest.param(BLOCKING_JOB, "SIGTERM", "stopped\n", id="blocking job"),
         pytest.param(ASYNC_JOB, "SIGHUP", "stopped\n", id="async job"),
+        pytest.param(ASYNC_JOB_WITH_BACKLOG, "SIGTERM", "1\n2\n", id="async job and handler"),
         pytest.param(JOB_ON_A_THREAD, "SIGTERM", "stopped\n", id="main thread has ended"),
         pytest.param(WRITING_LOOP, "SIGHUP", "", id="writing loop"),
         pytest.param(HUNG_CALLBACK, "SIGTERM", "", id="hung callback"),

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from . import _calls
+from . import _calls, _termination
 from ._constants import JOB_ONCE, JOB_RETRY
 from ._leader import Candidacy, LeaseLostError, Quorum, election
 from ._leader_job import AsyncWork, LeaderJob, Work
@@ -52,6 +52,7 @@ class Elections(State):
         """
         job = self.leader_job(name, quorum=quorum, lease=lease, watchdog=watchdog, retry=retry)
         await job.run_async(work)
+        await _termination.finish_leaving()
 
     def run_if_elected(
         self,

@@ -36,6 +36,20 @@ def leave_on_signals() -> None:
             signal.signal(number, _on_signal)
 
 
+async def finish_leaving() -> None:
+    """After a signal, waits until all nodes have left. Otherwise returns at once.
+
+    A leader job ends as soon as its node starts to leave. If the job was the program's main
+    coroutine, ``asyncio.run`` would then cancel the handlers that are finishing their backlog.
+    """
+    if os.getpid() not in _stopping:
+        return
+    for node in list(_exit.nodes):
+        node._library.gossip_abandon_leases(node._id)
+        with suppress(errors.GossipError):
+            await node.leave_async()
+
+
 def _on_signal(number: int, _frame: object) -> None:
     # One stop often sends several signals: a closed terminal sends SIGHUP twice.
     if os.getpid() in _stopping:
