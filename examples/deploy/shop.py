@@ -48,7 +48,7 @@ def clean_up(lead: Lead) -> None:
 
 
 def run_job(node: Node) -> None:
-    node.run_as_leader("clean-up", clean_up)
+    node.run_as_leader("clean-up", clean_up, retry=True)
 
 
 def serve(node: Node, port: int) -> None:

@@ -8,12 +8,14 @@ from __future__ import annotations
 import json
 import time
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from netns import lab
 from netns.containers import site
 from netns.control_plane import TTL_SECONDS, ControlPlane
-from netns.worker_nodes import Pod, WorkerNodes
+from netns.worker_nodes import SYNC_SECONDS, Pod, WorkerNodes
+from support.waiting import LIMIT_SECONDS, until
 
 # support.checkout puts the binding on the path.
 # isort: split
@@ -80,9 +82,22 @@ def deploy(nodes: WorkerNodes, replicas: int) -> list[Pod]:
     return settle(nodes, replicas)
 
 
-def await_drop(nodes: WorkerNodes, pods: list[Pod]) -> None:
+def await_drop(nodes: WorkerNodes, pods: list[Pod]) -> float:
+    """Returns when DNS dropped the pods. A thread notes that while their replacements start."""
     addresses = {pod.address for pod in pods}
-    nodes.until("DNS drops the pods", lambda: not addresses & nodes.plane.resolve("shop-gossip"))
+
+    def is_dropped() -> bool:
+        time.sleep(SYNC_SECONDS)
+        return not addresses & nodes.plane.resolve("shop-gossip")
+
+    def drop_time() -> float:
+        until("DNS drops the pods", is_dropped, 2 * LIMIT_SECONDS)
+        return time.monotonic()
+
+    with ThreadPoolExecutor(1) as pool:
+        dropped = pool.submit(drop_time)
+        nodes.until("DNS drops the pods", dropped.done)
+        return dropped.result()
 
 
 def recover(nodes: WorkerNodes, lost: list[Pod], *, is_forced: bool = True) -> None:
@@ -94,8 +109,7 @@ def recover(nodes: WorkerNodes, lost: list[Pod], *, is_forced: bool = True) -> N
     if is_forced:
         for pod in lost:
             nodes.force_delete(pod.container.name)
-    await_drop(nodes, lost)
-    dropped = time.monotonic()
+    dropped = await_drop(nodes, lost)
     nodes.until("a pod leads", nodes.leader)
     seconds = time.monotonic() - dropped
     print(f"{what}: a pod leads {seconds:.1f} s after DNS has dropped them")
