@@ -144,3 +144,26 @@ def test_program_is_safe_as_written(desk: Desk, variant: str) -> None:
         exits_after_saving(members.pop(host), 1)
     active_host(members)
     assert all(member.process.poll() is None for member in members.values())
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("variant", ["csharp", "csharp-hosted"])
+def test_taken_port_and_slow_excluded_actor_exit_with_status_1(desk: Desk, variant: str) -> None:
+    page = desk.open(str(PROVIDER / "README.md"))
+    # Far longer than half of roster_timeout, but within the hosted program's 30 s.
+    cart = desk.folder / "Cart.cs"
+    cart.write_text(cart.read_text().replace("Task.Delay(500)", "Task.Delay(25_000)"))
+    command = build(desk.folder, page, variant)
+    seed = f"127.0.0.1:{desk.port}"
+    with cluster_gossip.Node(cluster="other", bind=seed):
+        assert desk.start(f"exec {command} 127.0.0.1 {seed}").process.wait(LIMIT_SECONDS) == 1
+
+    hosts = ["127.0.0.1", "127.0.0.2"]
+    members = {host: desk.start(f"exec {command} {host} {seed}") for host in hosts}
+    host = active_host(members)
+    with cluster_gossip.Node(cluster="shop", bind="127.0.0.1:0", seeds=[seed]) as node:
+        node.wait_synced(LIMIT_SECONDS)
+        node.ban(next(each.id for each in node.members() if each.address == f"{host}:{desk.port}"))
+        assert members[host].process.wait(LIMIT_SECONDS) == 1
+    members[host].reader.join(LIMIT_SECONDS)
+    assert b"cart saved" not in members[host].output

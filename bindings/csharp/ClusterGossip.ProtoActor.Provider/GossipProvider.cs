@@ -66,7 +66,7 @@ namespace ClusterGossip.ProtoActor.Provider
         public CancellationToken StartCancellation { get; set; }
 
         /// <summary>
-        /// Why the member was not admitted, or was stopped by the provider or by Proto.Actor's
+        /// Why the member could not start, or was stopped by the provider or by Proto.Actor's
         /// block list: usually a <see cref="GossipException"/> with
         /// <see cref="GossipStatus.Excluded"/>. Null while the member runs, and if the program has
         /// stopped it. Exit with a failure status if it is set.
@@ -154,7 +154,7 @@ namespace ClusterGossip.ProtoActor.Provider
             settings.Observer = isClient;
             settings.RosterKey = MemberKey;
             settings.SetDefault("cluster", cluster.Config.ClusterName);
-            Node node = Node = new Node(settings);
+            Node node = Node = OpenNode();
             startedCluster = cluster;
             try
             {
@@ -174,6 +174,21 @@ namespace ClusterGossip.ProtoActor.Provider
                 }
                 throw stopReason ?? new OperationCanceledException(
                     "The member was stopped before it joined the cluster.", error);
+            }
+        }
+
+        /// <summary>A failed opening, as on a taken port, can be tried again.</summary>
+        private Node OpenNode()
+        {
+            stopReason = null;
+            try
+            {
+                return new Node(settings);
+            }
+            catch (Exception error)
+            {
+                stopReason = error;
+                throw;
             }
         }
 

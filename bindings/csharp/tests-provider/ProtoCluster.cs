@@ -24,14 +24,42 @@ namespace Proto
             Factory.CreateLogger(categoryName);
     }
 
-    public sealed class EventStream
+    public sealed record EventStreamSubscription<T>(Func<T, Task> Action);
+
+    public class EventStream<T>
     {
-        private readonly ConcurrentQueue<Delegate> actions = new ConcurrentQueue<Delegate>();
+        private readonly ConcurrentDictionary<Guid, EventStreamSubscription<T>> _subscriptions =
+            new();
 
-        public void Subscribe<T>(Action<T> action) => actions.Enqueue(action);
+        /// <summary>A subscription's task reads the captured action only when it runs.</summary>
+        public void Subscribe<TMessage>(Action<TMessage> action, Action<Action> dispatcher = null)
+            where TMessage : T
+        {
+            _subscriptions[Guid.NewGuid()] = new(message =>
+            {
+                if (message is TMessage typed)
+                {
+                    (dispatcher ?? (run => run()))(() => action(typed));
+                }
+                return Task.CompletedTask;
+            });
+        }
 
-        internal void Publish<T>(T message) =>
-            actions.OfType<Action<T>>().ToList().ForEach(action => action(message));
+        /// <summary>Acts like a later version whose handler the provider cannot find.</summary>
+        internal void HideSubscriptions()
+        {
+            foreach (var each in _subscriptions.ToArray())
+            {
+                _subscriptions[each.Key] = new(message => each.Value.Action(message));
+            }
+        }
+
+        internal void Publish(T message) =>
+            _subscriptions.Values.ToList().ForEach(each => each.Action(message));
+    }
+
+    public sealed class EventStream : EventStream<object>
+    {
     }
 
     public sealed class ActorSystem
@@ -173,7 +201,8 @@ namespace Proto.Cluster
     {
         private readonly object _lock = new object();
         private readonly Cluster cluster;
-        private readonly ConcurrentQueue<(Member[] Read, Stopwatch Age)> refreshes = new();
+        private readonly ConcurrentQueue<(Member[] Read, Stopwatch Age)> stalled = new();
+        private int refreshes;
         private volatile Member[] active = { };
 
         internal MemberList(Cluster cluster)
@@ -182,15 +211,19 @@ namespace Proto.Cluster
             cluster.System.EventStream.Subscribe<MemberBlocked>(_ =>
             {
                 // Reads outside the lock, so the update undoes any addition in between.
-                refreshes.Enqueue((active, Stopwatch.StartNew()));
-                Task.Run(Refresh);
-            });
+                stalled.Enqueue((active, Stopwatch.StartNew()));
+                while (!stalled.IsEmpty)
+                {
+                    Thread.Sleep(RefreshStall);
+                    FinishRefreshes();
+                }
+            }, Dispatch);
         }
 
         /// <summary>Time between a refresh's read and its update, to widen the race.</summary>
         internal TimeSpan RefreshStall { get; set; } = TimeSpan.FromMilliseconds(10);
 
-        internal bool IsRefreshing => !refreshes.IsEmpty;
+        internal bool IsRefreshing => Volatile.Read(ref refreshes) > 0;
 
         public Member Self { get; } = new Member { Host = "actors.example", Port = 8090 };
 
@@ -228,25 +261,27 @@ namespace Proto.Cluster
             active = next;
         }
 
-        private async Task Refresh()
+        private void FinishRefreshes()
         {
-            while (IsRefreshing)
+            lock (_lock)
             {
-                await Task.Delay(RefreshStall);
-                lock (_lock)
+                while (stalled.TryPeek(out var refresh) && refresh.Age.Elapsed >= RefreshStall)
                 {
-                    FinishRefreshes();
+                    Update(refresh.Read);
+                    stalled.TryDequeue(out _);
                 }
             }
         }
 
-        private void FinishRefreshes()
+        /// <summary>A thread for each refresh, so that stalls do not starve the pool.</summary>
+        private void Dispatch(Action refresh)
         {
-            while (refreshes.TryPeek(out var refresh) && refresh.Age.Elapsed >= RefreshStall)
+            Interlocked.Increment(ref refreshes);
+            Task.Factory.StartNew(() =>
             {
-                Update(refresh.Read);
-                refreshes.TryDequeue(out _);
-            }
+                refresh();
+                Interlocked.Decrement(ref refreshes);
+            }, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
         }
     }
 }

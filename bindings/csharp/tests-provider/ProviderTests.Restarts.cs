@@ -17,6 +17,38 @@ namespace ClusterGossip.Tests
 
         public Task HandshakesAtAnAdditionBlockNobody() => JoinDuringHandshakes(atNewcomer: false);
 
+        public async Task BlockTaskThatOutlastsTheQuietPeriodBlocksNobody()
+        {
+            using Actors first = await Start(null);
+            using Actors second = new(ClusterName, first);
+            second.Cluster.MemberList.RefreshStall = TimeSpan.FromSeconds(1);
+            Task start = second.Provider.StartMemberAsync(second.Cluster);
+            second.Cluster.Remote.BlockList.Block(Enumerable.Repeat("its previous process", 1));
+            await InTime(start);
+            CheckHealthy(first, second);
+        }
+
+        public async Task UnknownBlockHandlerIsReported()
+        {
+            using IHost host = Build("");
+            using Actors first = new(ClusterName, null);
+            first.Cluster.System.EventStream.HideSubscriptions();
+            using (CaptureLog(host))
+            {
+                await first.Provider.StartMemberAsync(first.Cluster);
+                using Actors second = await Start(first);
+            }
+            Check.Equal(1, Logged.Count(line => line.Text.Contains("MemberBlocked")));
+        }
+
+        public async Task TakenPortIsTheStopReason()
+        {
+            using Actors actors = new(ClusterName, null, it => it.Bind = Open().Address);
+            Exception error = await Check.ThrowsAsync<GossipAddressException>(
+                actors.Provider.StartMemberAsync(actors.Cluster));
+            Check.Equal(error, actors.Provider.StopReason);
+        }
+
         public async Task MissingLockIsReportedOnce()
         {
             using IHost host = Build("");
