@@ -129,6 +129,7 @@ namespace ClusterGossip
                 }
                 AppDomain.CurrentDomain.ProcessExit += Exit;
                 AppDomain.CurrentDomain.DomainUnload += Exit;
+                AppDomain.CurrentDomain.UnhandledException += CrashFlush.Run;
 #if NET
                 context = AssemblyLoadContext.GetLoadContext(typeof(GossipLibrary).Assembly);
                 if (context?.IsCollectible == true)
@@ -227,6 +228,7 @@ namespace ClusterGossip
         {
             AppDomain.CurrentDomain.ProcessExit -= Exit;
             AppDomain.CurrentDomain.DomainUnload -= Exit;
+            AppDomain.CurrentDomain.UnhandledException -= CrashFlush.Run;
             context = null;
             Exit(unloading, EventArgs.Empty);
         }

@@ -24,7 +24,7 @@ namespace ClusterGossip
         /// <inheritdoc cref="Node.SharedEntries"/>
         IReadOnlyList<Entry> SharedEntries(string prefix = "");
 
-        /// <inheritdoc cref="Node.SubscribeShared"/>
+        /// <inheritdoc cref="Node.SubscribeShared(string, Action{Change})"/>
         Subscription SubscribeShared(string prefix, Action<Change> handler);
     }
 }

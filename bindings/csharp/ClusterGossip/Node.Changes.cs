@@ -113,7 +113,7 @@ namespace ClusterGossip
             {
                 throw new ArgumentNullException(nameof(handler));
             }
-            return Dispatcher.Subscribe(this, filter, handler);
+            return Dispatcher.Subscribe(this, filter, AsyncVoid.Guard(this, handler, handler));
         }
 
         /// <summary>
@@ -298,8 +298,8 @@ namespace ClusterGossip
             Subscription subscription;
             try
             {
-                subscription =
-                    Subscribe(new ChangeFilter { Kinds = kinds }, change => handler(this, change));
+                subscription = Subscribe(new ChangeFilter { Kinds = kinds },
+                    AsyncVoid.Guard(this, change => handler(this, change), handler));
             }
             catch
             {

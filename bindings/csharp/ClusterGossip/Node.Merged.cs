@@ -64,7 +64,7 @@ namespace ClusterGossip
             };
             bool isListed = false, hasResult = false;
             T last = default!;
-            return Subscribe(filter, change =>
+            Action<Change> call = change =>
             {
                 isListed |= change.Kind == ChangeKind.InitialDone;
                 List<Entry>? entries = null;
@@ -81,7 +81,8 @@ namespace ClusterGossip
                     hasResult = true;
                     handler(last = result);
                 }
-            });
+            };
+            return Subscribe(filter, AsyncVoid.Guard(this, call, handler));
         }
     }
 }

@@ -7,7 +7,7 @@ using ClusterGossip.Interop;
 namespace ClusterGossip
 {
     /// <content>Direct messages and requests.</content>
-    public sealed partial class Node
+    public sealed partial class Node : IMessages
     {
         /// <summary>
         /// Enumerates a topic's messages. <see cref="Change.Member"/> is the sender, and
@@ -29,19 +29,12 @@ namespace ClusterGossip
         /// <summary>
         /// Replies to each request with the handler's result. An exception fails the request.
         /// </summary>
-        public Subscription OnRequest(string topic, Func<Change, object?> handler)
-        {
-            Arguments.RefuseNull(handler == null, nameof(handler));
-            return OnRequest(topic, request => Task.FromResult(handler!(request)));
-        }
+        public Subscription OnRequest(string topic, Func<Change, object?> handler) =>
+            Serve(topic, Handlers.Replying(handler), false);
 
         /// <inheritdoc cref="OnRequest(string, Func{Change, object})"/>
-        public Subscription OnRequest<T>(string topic, Func<Change, Task<T>> handler)
-        {
-            Arguments.RefuseNull(handler == null, nameof(handler));
-            return Subscribe(Listener(topic, false, true),
-                request => request.Gap ? Task.CompletedTask : ServeAsync(request, handler!));
-        }
+        public Subscription OnRequest<T>(string topic, Func<Change, Task<T>> handler) =>
+            Serve(topic, handler, false);
 
         /// <summary>Returns the IDs of the members that listen to a topic.</summary>
         public IReadOnlyList<string> Listeners(string topic) =>
@@ -179,6 +172,13 @@ namespace ClusterGossip
 
         private int Fail(Change request, string reason) => TryCalls.gossip_reply_error(
             this, request.Seq, System.Text.Encoding.UTF8.GetBytes(reason));
+
+        private Subscription Serve<T>(string topic, Func<Change, Task<T>> handler, bool noSelf)
+        {
+            Arguments.RefuseNull(handler == null, nameof(handler));
+            return Subscribe(Listener(topic, noSelf, true),
+                request => request.Gap ? Task.CompletedTask : ServeAsync(request, handler!));
+        }
 
         private async Task ServeAsync<T>(Change request, Func<Change, Task<T>> handler)
         {

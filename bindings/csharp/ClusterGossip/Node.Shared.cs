@@ -112,7 +112,7 @@ namespace ClusterGossip
         /// added, changed or removed. <see cref="Change.View"/> says which.
         /// </summary>
         public Subscription SubscribeShared(string prefix, Action<Change> handler) =>
-            Subscribe(new ChangeFilter { Prefix = prefix, Shared = true, View = true }, handler);
+            Subscribe(SharedFilter(prefix), handler);
 
         /// <summary>Like <see cref="ViewPrefix"/>, for shared values, by their keys.</summary>
         public GossipView<string, Entry> ViewShared(string prefix = "",
@@ -127,6 +127,9 @@ namespace ClusterGossip
             Codecs.CheckCanRead(typeof(T));
             return SharedView<T>(prefix, AsValue, ViewHandler(added, changed, removed));
         }
+
+        private static ChangeFilter SharedFilter(string prefix) =>
+            new ChangeFilter { Prefix = prefix, Shared = true, View = true };
 
         private GossipView<string, T> SharedView<T>(string prefix,
             GossipView<string, T>.Converter convert, Action<Change>? handler)

@@ -84,20 +84,21 @@ namespace ClusterGossip
         private static bool IsReserved(string key) =>
             key.StartsWith("cluster:", StringComparison.Ordinal);
 
-        private static Action<Change>? ViewHandler(Action<Change>? added, Action<Change>? changed,
+        private Action<Change>? ViewHandler(Action<Change>? added, Action<Change>? changed,
             Action<Change>? removed)
         {
             if (added == null && changed == null && removed == null)
             {
                 return null;
             }
-            return change => (change.View switch
+            Action<Change> call = change => (change.View switch
             {
                 ViewChange.Added => added,
                 ViewChange.Changed => changed,
                 ViewChange.Removed => removed,
                 _ => null,
             })?.Invoke(change);
+            return AsyncVoid.Guard(this, call, added, changed, removed);
         }
 
         private GossipView<string, T> KeyView<T>(string key,

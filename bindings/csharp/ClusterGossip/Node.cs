@@ -87,6 +87,7 @@ namespace ClusterGossip
             try
             {
                 Id = Self.Id;
+                CrashFlush.Add(this);
             }
             catch
             {

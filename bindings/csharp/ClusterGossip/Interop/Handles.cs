@@ -54,6 +54,7 @@ namespace ClusterGossip.Interop
         internal void Forget()
         {
             Open.TryRemove(Id, out bool ignored);
+            CrashFlush.Remove(Id);
             SetHandleAsInvalid();
             GC.SuppressFinalize(this);
         }
@@ -74,6 +75,7 @@ namespace ClusterGossip.Interop
         protected override bool ReleaseHandle()
         {
             Open.TryRemove(Id, out bool ignored);
+            CrashFlush.Remove(Id);
             Abandon(Id);
             return true;
         }
