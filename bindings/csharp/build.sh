@@ -85,7 +85,7 @@ hosting() {
     local name=ClusterGossip.Extensions.Hosting tests=bindings/csharp/tests
     assembly "$out" "$name" "${asp[@]}" "-r:$out/ClusterGossip.dll"
     local parts=("$tests-hosting" "$tests"/{Runner,Fixture,Children}.cs)
-    parts+=(examples/dotnet/{Leader,Service,Worker})
+    parts+=(examples/dotnet/{Leader,Service,Shop,Worker})
     # The provider needs only the logging of ASP.NET Core, so it shares this program.
     parts+=("$tests-provider" bindings/csharp/ClusterGossip.ProtoActor.Provider)
     # Minimal APIs need C# 10.

@@ -89,7 +89,7 @@ installs_as_documented() {
 }
 check "the install commands work in a new project" installs_as_documented
 
-for example in Leader Service Worker; do
+for example in Leader Service Shop Worker; do
     check "the example $example builds" dotnet build "$root/examples/dotnet/$example" -clp:NoSummary
 done
 

@@ -91,6 +91,12 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} is dropping packets ({{ $labels.reason }})"
+      - alert: GossipConfigRejected
+        expr: cluster_gossip_config_rejected_keys > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} rejects a shared value: its log names the key"
       - alert: GossipEntriesRefused
         expr: increase(cluster_gossip_entries_total{result="refused"}[10m]) > 0
         labels: { severity: warning }

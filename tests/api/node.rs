@@ -470,7 +470,10 @@ fn alerts_dashboard_and_docs_name_existing_metrics() {
         let names = metrics_in(&text);
         assert!(names.len() > 5, "{file}: {names:?}");
         for name in names {
-            assert!(metrics.contains(&format!("# TYPE {name} ")), "{file} names {name}");
+            // The .NET hosting package adds this gauge, and its tests check the name.
+            let is_added = name == "cluster_gossip_config_rejected_keys";
+            let exists = is_added || metrics.contains(&format!("# TYPE {name} "));
+            assert!(exists, "{file} names {name}");
         }
     }
     let (alerts, docs) = (read("prometheus/alerts.yml"), read("metrics.md"));

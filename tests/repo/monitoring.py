@@ -32,6 +32,7 @@ FAULTS = {
     "GossipMembersFlap": ("refutations_total", "0+1x20"),
     "GossipTimersLate": ('timer_lateness_seconds_bucket{le="+Inf"}', "0+60x20"),
     "GossipPacketsRefused": ('dropped_total{reason="key"}', "0+60x20"),
+    "GossipConfigRejected": ("config_rejected_keys", "1+0x20"),
     "GossipEntriesRefused": ('entries_total{result="refused"}', "0+1x20"),
     "GossipMessagesDropped": ('direct_messages_total{result="dropped"}', "0+1x20"),
 }
@@ -54,6 +55,8 @@ def promtool(*arguments, text=""):
 
 def scraped(metrics, instance, fault=(None, None)):
     """Yields the series of a node. They are constant, except that of the fault."""
+    # The .NET hosting package adds this gauge, and its tests check the name.
+    metrics += "cluster_gossip_config_rejected_keys 0\n"
     for name, labels, value in re.findall(r"^cluster_gossip_(\w+)({.*})? (\S+)$", metrics, re.M):
         yield {
             "series": f'cluster_gossip_{name}{{job="shop",instance="{instance}",{labels[1:-1]}}}',

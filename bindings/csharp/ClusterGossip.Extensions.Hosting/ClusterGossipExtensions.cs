@@ -51,6 +51,7 @@ namespace Microsoft.Extensions.DependencyInjection
             if (!HasNode(services, key))
             {
                 services.AddKeyedSingleton(key, (provider, _) => new NodeService(key, provider));
+                services.AddSingleton(new NodeService.Registration(key));
                 services.AddSingleton<IHostedService>(
                     provider => provider.GetRequiredKeyedService<NodeService>(key));
             }
@@ -73,6 +74,7 @@ namespace Microsoft.Extensions.DependencyInjection
             AddInterface<ILeaderElection>(services, name);
             AddInterface<IKeyOwners>(services, name);
             AddInterface<ISharedValues>(services, name);
+            AddInterface<IMessages>(services, name);
             return services;
         }
 
@@ -127,6 +129,8 @@ namespace Microsoft.Extensions.DependencyInjection
         /// <summary>
         /// Adds the shared values under a prefix as a configuration source, which overrides the
         /// sources added so far. It loads when the node starts, and reloads at every change.
+        /// It publishes invalid values too, so prefer
+        /// <see cref="AddClusterGossipValidatedConfiguration"/>.
         /// </summary>
         /// <param name="builder">The application's builder.</param>
         /// <param name="prefix">
@@ -141,9 +145,36 @@ namespace Microsoft.Extensions.DependencyInjection
         {
             ArgumentNullException.ThrowIfNull(builder);
             ArgumentNullException.ThrowIfNull(prefix);
-            SharedConfiguration source = new SharedConfiguration(prefix);
-            builder.Services.AddKeyedSingleton(KeyOfAddedNode(builder.Services, name), source);
-            builder.Configuration.Add(source);
+            AddSource(builder, new SharedConfiguration(prefix, null), name);
+            return builder;
+        }
+
+        /// <summary>
+        /// Adds the shared values under a prefix as a configuration source that validates each
+        /// change before the application sees it. It overrides the sources added so far.
+        /// </summary>
+        /// <remarks>
+        /// A rejected key keeps its last good value, and is reported in the log, the readiness
+        /// check and a metric. A shared list or null replaces the lower layers. The values load
+        /// before the host validates its options or creates its hosted services.
+        /// </remarks>
+        /// <param name="builder">The application's builder.</param>
+        /// <param name="prefix">Selects the values, and is removed from their keys.</param>
+        /// <param name="configure">Lists the options types to check.</param>
+        /// <param name="name">Name of the node, if the program has several.</param>
+        /// <returns>The builder.</returns>
+        /// <exception cref="InvalidOperationException">The node has not been added.</exception>
+        public static IHostApplicationBuilder AddClusterGossipValidatedConfiguration(
+            this IHostApplicationBuilder builder, string prefix,
+            Action<SharedConfigurationOptions> configure, string? name = null)
+        {
+            ArgumentNullException.ThrowIfNull(builder);
+            ArgumentNullException.ThrowIfNull(prefix);
+            ArgumentNullException.ThrowIfNull(configure);
+            SharedConfigurationOptions options = new SharedConfigurationOptions();
+            configure(options);
+            AddSource(builder, new SharedConfiguration(prefix, options), name);
+            EarlyStart.Register(builder.Services, KeyOfAddedNode(builder.Services, name));
             return builder;
         }
 
@@ -155,7 +186,7 @@ namespace Microsoft.Extensions.DependencyInjection
         /// <typeparam name="T">The service, usually a <see cref="BackgroundService"/>.</typeparam>
         /// <param name="services">The services.</param>
         /// <param name="election">The name of the election. Give each service its own.</param>
-        /// <param name="configure">Sets the quorum, lease or watchdog. May be null.</param>
+        /// <param name="configure">Sets Retry and the other options. May be null.</param>
         /// <param name="name">Name of the node, if the program has several.</param>
         /// <returns>The services.</returns>
         /// <exception cref="InvalidOperationException">The node has not been added.</exception>
@@ -178,6 +209,13 @@ namespace Microsoft.Extensions.DependencyInjection
                         "ILeadership is available only to a service added by AddLeaderService."));
             return services.AddSingleton<IHostedService>(
                 provider => new LeaderService(provider, key, typeof(T), election, options));
+        }
+
+        private static void AddSource(
+            IHostApplicationBuilder builder, SharedConfiguration source, string? name)
+        {
+            builder.Services.AddKeyedSingleton(KeyOfAddedNode(builder.Services, name), source);
+            builder.Configuration.Add(source);
         }
 
         private static bool HasNode(IServiceCollection services, string key) => services.Any(

@@ -23,21 +23,69 @@ namespace ClusterGossip.Extensions.Hosting
             (this.election, this.options) = (election, options);
         }
 
-        protected override Task ExecuteAsync(CancellationToken stoppingToken) =>
-            node.FindFor<ILeaderElection>(serviceType.Name)
-                ?.RunAsLeaderAsync(election, RunTermAsync, options, stoppingToken)
+        protected override Task ExecuteAsync(CancellationToken stoppingToken)
+        {
+            ILeaderElection? elections = node.FindFor<ILeaderElection>(serviceType.Name);
+            if (!options.CallLifecycleMethods
+                && typeof(IHostedLifecycleService).IsAssignableFrom(serviceType))
+            {
+                node.Log.LifecycleSkipped(serviceType.Name);
+            }
+            return elections?.RunAsLeaderAsync(election, RunTermAsync, options, stoppingToken)
                 ?? Task.CompletedTask;
+        }
+
+        /// <summary>As in the host, a step that fails does not skip the later steps.</summary>
+        private static async Task StopInStagesAsync(IHostedLifecycleService service)
+        {
+            try
+            {
+                await service.StoppingAsync(CancellationToken.None).ConfigureAwait(false);
+            }
+            finally
+            {
+                Task stop = Task.Run(() => service.StopAsync(CancellationToken.None));
+                await stop.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                await service.StoppedAsync(CancellationToken.None).ConfigureAwait(false);
+                await stop.ConfigureAwait(false);
+            }
+        }
+
+        private static async Task StartInStagesAsync(
+            IHostedLifecycleService service, CancellationToken token)
+        {
+            await service.StartingAsync(token).ConfigureAwait(false);
+            await service.StartAsync(token).ConfigureAwait(false);
+            await service.StartedAsync(token).ConfigureAwait(false);
+        }
 
         private async Task RunTermAsync(ILeadership lead, CancellationToken token)
+        {
+            try
+            {
+                await RunServiceAsync(lead, token).ConfigureAwait(false);
+            }
+            catch (Exception error) when (options.Retry)
+            {
+                // The host never sees this exception, and the node's warning has no stack trace.
+                node.Log.LeaderServiceFailed(serviceType.Name, error);
+                throw;
+            }
+        }
+
+        private async Task RunServiceAsync(ILeadership lead, CancellationToken token)
         {
             AsyncServiceScope scope = services.CreateAsyncScope();
             await using var disposal = scope.ConfigureAwait(false);
             scope.ServiceProvider.GetRequiredService<CurrentTerm>().Lead = lead;
             var service = (IHostedService)scope.ServiceProvider.GetRequiredService(serviceType);
+            var staged = options.CallLifecycleMethods ? service as IHostedLifecycleService : null;
             Task work = Task.CompletedTask;
             try
             {
-                await service.StartAsync(token).ConfigureAwait(false);
+                Task start =
+                    staged == null ? service.StartAsync(token) : StartInStagesAsync(staged, token);
+                await start.ConfigureAwait(false);
                 work = (service as BackgroundService)?.ExecuteTask ?? work;
                 await work.WaitAsync(token).ConfigureAwait(false);
                 // A finished service keeps the lease. Otherwise it would run again at once.
@@ -50,7 +98,10 @@ namespace ClusterGossip.Extensions.Hosting
             finally
             {
                 // No timeout, because the lease must not be released while the service runs.
-                await service.StopAsync(CancellationToken.None).ConfigureAwait(false);
+                Task stop = staged == null
+                    ? service.StopAsync(CancellationToken.None)
+                    : StopInStagesAsync(staged);
+                await stop.ConfigureAwait(false);
             }
             if (!work.IsCanceled)
             {

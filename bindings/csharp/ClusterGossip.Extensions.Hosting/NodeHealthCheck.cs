@@ -33,7 +33,7 @@ namespace ClusterGossip.Extensions.Hosting
             catch (InvalidOperationException)
                 when (services.GetKeyedService<NodeService>(name)?.IsEnabled == false)
             {
-                return Task.FromResult(HealthCheckResult.Healthy("The node is turned off."));
+                return Task.FromResult(CheckConfiguration(context, "The node is turned off."));
             }
             NodeState state = node.State;
             bool takesPart = state == NodeState.Starting || state == NodeState.Joined
@@ -58,8 +58,26 @@ namespace ClusterGossip.Extensions.Hosting
                 text = "The host is stopping.";
             }
             return Task.FromResult(takesPart
-                ? HealthCheckResult.Healthy(text)
+                ? CheckConfiguration(context, text)
                 : new HealthCheckResult(context.Registration.FailureStatus, text));
+        }
+
+        private HealthCheckResult CheckConfiguration(HealthCheckContext context, string healthy)
+        {
+            NodeService? service = synced ? services.GetKeyedService<NodeService>(name) : null;
+            bool isLoading = service?.IsLoading == true;
+            string[] keys = service?.RejectedKeys ?? Array.Empty<string>();
+            string? rejected =
+                keys.Length == 0 ? null : $"Rejected shared values: {string.Join(", ", keys)}.";
+            if (isLoading)
+            {
+                return new HealthCheckResult(context.Registration.FailureStatus,
+                    $"No valid shared configuration has loaded yet. {rejected}".TrimEnd());
+            }
+            // Every replica rejects the same value, so Unhealthy would take the service down.
+            return rejected == null
+                ? HealthCheckResult.Healthy(healthy)
+                : HealthCheckResult.Degraded(rejected);
         }
     }
 }

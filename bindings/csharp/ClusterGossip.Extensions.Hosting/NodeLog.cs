@@ -55,6 +55,42 @@ namespace ClusterGossip.Extensions.Hosting
             LoggerMessage.Define<string, string>(LogLevel.Information,
                 new EventId(11, nameof(NotStarted)), "{Feature} is not started: {Reason}");
 
+        // Keeps the event of ChangeRefused, on which operators may have built an alert.
+        private static readonly Action<ILogger, string, string, Exception?> Unchecked = Define(
+            LogLevel.Warning, new EventId(8, nameof(ChangeRefused)),
+            "{Node}: A shared configuration change is in effect, but a listener failed on it."
+            + " Options that it makes invalid throw until it is corrected; to prevent that, list"
+            + " their type in AddClusterGossipValidatedConfiguration. {Reason}");
+
+        private static readonly Action<ILogger, string, string, string, Exception?> Rejected =
+            LoggerMessage.Define<string, string, string>(LogLevel.Error,
+                new EventId(12, nameof(SharedValueRejected)),
+                "{Node}: Rejected the change of {Key}. The previous value stays in effect until you"
+                + " share a valid value. {Reason}");
+
+        private static readonly Action<ILogger, string, string, Exception?> Corrected = Define(
+            LogLevel.Information, new EventId(13, nameof(SharedValueCorrected)),
+            "{Node}: {Key} is no longer rejected");
+
+        private static readonly Action<ILogger, string, string, Exception?> Problem = Define(
+            LogLevel.Warning, new EventId(14, nameof(ConfigurationProblem)), "{Node}: {Reason}");
+
+        private static readonly Action<ILogger, string, string, string, Exception?> Joined =
+            LoggerMessage.Define<string, string, string>(LogLevel.Warning,
+                new EventId(15, nameof(JoinedDespiteFake)),
+                "{Node}: {Type} replaces INode, but a service has opened the real node, which joins"
+                + " the cluster {Cluster} and can lead its jobs. In a test, set"
+                + " GossipHostOptions.Isolated");
+
+        private static readonly Action<ILogger, string, string, Exception?> NoLifecycle = Define(
+            LogLevel.Warning, new EventId(16, nameof(LifecycleSkipped)),
+            "{Node}: The leader service {Type} implements IHostedLifecycleService, but gets only"
+            + " StartAsync and StopAsync. Set CallLifecycleMethods in AddLeaderService");
+
+        private static readonly Action<ILogger, string, string, Exception?> TermFailed = Define(
+            LogLevel.Error, new EventId(17, nameof(LeaderServiceFailed)),
+            "{Node}: The leader service {Type} failed");
+
         private readonly ConcurrentDictionary<(string, ChangeKind, int), Action<string>> writers =
             new ConcurrentDictionary<(string, ChangeKind, int), Action<string>>();
         private readonly ILoggerFactory loggers;
@@ -111,6 +147,23 @@ namespace ClusterGossip.Extensions.Hosting
         internal void RestartNeeded(string setting) => Restart(logger, Node, setting, null);
 
         internal void ChangeRefused(string reason) => Refused(logger, Node, reason, null);
+
+        internal void ListenerFailed(string reason) => Unchecked(logger, Node, reason, null);
+
+        internal void SharedValueRejected(string key, string reason) =>
+            Rejected(logger, Node, key, reason, null);
+
+        internal void SharedValueCorrected(string key) => Corrected(logger, Node, key, null);
+
+        internal void ConfigurationProblem(string reason) => Problem(logger, Node, reason, null);
+
+        internal void JoinedDespiteFake(string type, string cluster) =>
+            Joined(logger, Node, type, cluster, null);
+
+        internal void LifecycleSkipped(string type) => NoLifecycle(logger, Node, type, null);
+
+        internal void LeaderServiceFailed(string type, Exception error) =>
+            TermFailed(logger, Node, type, error);
 
         private static Action<ILogger, string, string, Exception?> Define(
             LogLevel level, EventId id, string template) =>

@@ -1,5 +1,7 @@
 using System;
 using System.Collections.Concurrent;
+using System.Collections.Generic;
+using System.Diagnostics.CodeAnalysis;
 using System.Diagnostics.Metrics;
 using System.Linq;
 using System.Reflection;
@@ -30,7 +32,8 @@ namespace ClusterGossip.Extensions.Hosting
         private static readonly string[] IsolatedSettings =
             { "id", "name", "tags", "zone", "weight", "log_level", "roster_key" };
 
-        private readonly ConcurrentBag<IDisposable> sources = new ConcurrentBag<IDisposable>();
+        private readonly ConcurrentBag<SharedFollower> sources =
+            new ConcurrentBag<SharedFollower>();
         private readonly string name;
         private readonly IServiceProvider services;
         private readonly GossipHostOptions options;
@@ -42,6 +45,11 @@ namespace ClusterGossip.Extensions.Hosting
         private SettingsFollower? follower;
         private CancellationToken shutdownTimeout;
         private volatile bool isClosing;
+        private volatile bool isStarting;
+        private bool hasStartedEarly;
+
+        /// <summary>The type that replaces INode, and may be a fake.</summary>
+        private volatile string? replacement;
 
         internal NodeService(string name, IServiceProvider services)
         {
@@ -63,6 +71,18 @@ namespace ClusterGossip.Extensions.Hosting
         internal bool IsEnabled => options.Enabled;
 
         internal bool WarmsUp => options.WarmUp && lifetime != null;
+
+        internal NodeLog Log => log;
+
+        /// <summary>Whether a configuration source is waiting for its first valid load.</summary>
+        internal bool IsLoading =>
+            (isStarting && Configurations.Any()) || sources.Any(source => !source.IsLoaded);
+
+        internal string[] RejectedKeys => sources.SelectMany(source => source.RejectedKeys)
+            .Distinct().Order(StringComparer.Ordinal).ToArray();
+
+        private IEnumerable<SharedConfiguration> Configurations =>
+            services.GetKeyedServices<SharedConfiguration>(name);
 
         /// <summary>The service <see cref="INode"/> of a name, which may be a fake.</summary>
         internal static INode? Find(IServiceProvider services, string name) =>
@@ -107,34 +127,26 @@ namespace ClusterGossip.Extensions.Hosting
             }
         }
 
+        /// <summary>The blocking form of the start, for <see cref="EarlyStart"/>.</summary>
+        internal void StartEarly(CancellationToken cancellationToken)
+        {
+            if (!hasStartedEarly && lifetime?.ApplicationStopping.IsCancellationRequested != true)
+            {
+                hasStartedEarly = true;
+                JoinUntilSignalAsync(cancellationToken).GetAwaiter().GetResult();
+                // On this thread, because a container may hold a lock while it creates a service.
+                StartSources();
+            }
+        }
+
         public async Task StartAsync(CancellationToken cancellationToken)
         {
-            CancellationToken stopping = lifetime?.ApplicationStopping ?? default;
-            if (stopping.IsCancellationRequested)
+            if (!hasStartedEarly && lifetime?.ApplicationStopping.IsCancellationRequested != true)
             {
-                return;
-            }
-            using CancellationTokenSource wait =
-                CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-            CancellationTokenRegistration signal = stopping.Register(() => FinishStart(wait));
-            try
-            {
-                await JoinAsync(wait.Token).ConfigureAwait(false);
-            }
-            catch (OperationCanceledException) when (stopping.IsCancellationRequested)
-            {
-                // A signal during the wait is no failure of the start.
-            }
-            finally
-            {
-                signal.Unregister();
-            }
-            foreach (var source in services.GetKeyedServices<SharedConfiguration>(name))
-            {
-                if (FindFor<ISharedValues>("The configuration source") is ISharedValues values)
-                {
-                    sources.Add(source.Follow(values, log));
-                }
+                isStarting = true;
+                await JoinUntilSignalAsync(cancellationToken).ConfigureAwait(false);
+                StartSources();
+                isStarting = false;
             }
         }
 
@@ -146,7 +158,7 @@ namespace ClusterGossip.Extensions.Hosting
 
         public void Dispose()
         {
-            while (sources.TryTake(out IDisposable? source))
+            while (sources.TryTake(out SharedFollower? source))
             {
                 source.Dispose();
             }
@@ -189,6 +201,40 @@ namespace ClusterGossip.Extensions.Hosting
                 || error is ObjectDisposedException)
             {
                 // The node has left, failed or was closed before.
+            }
+        }
+
+        private void StartSources()
+        {
+            // A check may need the values of a source without validation.
+            foreach (var source in Configurations.OrderBy(each => each.Validation != null))
+            {
+                if (FindFor<ISharedValues>("The configuration source") is ISharedValues values)
+                {
+                    SharedFollower started = new SharedFollower(source, values, services, log);
+                    sources.Add(started);
+                    started.Start();
+                }
+            }
+        }
+
+        private async Task JoinUntilSignalAsync(CancellationToken cancellationToken)
+        {
+            CancellationToken stopping = lifetime?.ApplicationStopping ?? default;
+            using CancellationTokenSource wait =
+                CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+            CancellationTokenRegistration signal = stopping.Register(() => FinishStart(wait));
+            try
+            {
+                await JoinAsync(wait.Token).ConfigureAwait(false);
+            }
+            catch (OperationCanceledException) when (stopping.IsCancellationRequested)
+            {
+                // A signal during the wait is no failure of the start.
+            }
+            finally
+            {
+                signal.Unregister();
             }
         }
 
@@ -242,7 +288,56 @@ namespace ClusterGossip.Extensions.Hosting
             AsyncServiceScope scope = services.CreateAsyncScope();
             await using (scope.ConfigureAwait(false))
             {
-                return Find(scope.ServiceProvider, name) != null && !node.IsValueCreated;
+                bool wasOpen = node.IsValueCreated;
+                INode? found = Find(scope.ServiceProvider, name);
+                if (found != null && wasOpen == node.IsValueCreated && !IsNodeOrWrapper(found))
+                {
+                    replacement = found.GetType().Name;
+                }
+                if (wasOpen)
+                {
+                    WarnIfReplaced(Node);
+                }
+                return found != null && !node.IsValueCreated;
+            }
+        }
+
+        [UnconditionalSuppressMessage("Trimming", "IL2075",
+            Justification = "The constructor that created the object is never trimmed.")]
+        private static bool IsNodeOrWrapper(INode found) => found is Node
+            || found.GetType().GetConstructors().SelectMany(each => each.GetParameters())
+                .Any(parameter => typeof(INode).IsAssignableFrom(parameter.ParameterType));
+
+        /// <summary>Only a warning, because a lazy wrapper looks the same as a fake.</summary>
+        private void WarnIfReplaced(Node opened)
+        {
+            if (replacement != null && !options.Isolated)
+            {
+                log.JoinedDespiteFake(replacement, opened.Setting("cluster"));
+            }
+        }
+
+        private IEnumerable<string> OtherBinds() => services.GetServices<Registration>()
+            .Where(other => other.Name != name)
+            .Select(other => services.GetRequiredKeyedService<NodeService>(other.Name).FutureBind())
+            .OfType<string>();
+
+        /// <summary>The configured address, if the node has yet to bind it.</summary>
+        private string? FutureBind()
+        {
+            if (node.IsValueCreated || !IsEnabled || options.Isolated)
+            {
+                return null;
+            }
+            try
+            {
+                return services.GetRequiredService<IOptionsFactory<NodeSettings>>().Create(name)
+                    .Resolve("bind");
+            }
+            catch (Exception)
+            {
+                // Wrong settings are an error only when their own node opens.
+                return null;
             }
         }
 
@@ -291,10 +386,17 @@ namespace ClusterGossip.Extensions.Hosting
             {
                 settings.Weight = 0;
             }
-            Node opened = new Node(settings);
+            Node opened = PortReservation.Open(settings, OtherBinds());
             try
             {
                 log.Attach(opened, name, given.Log);
+                WarnIfReplaced(opened);
+                if (Configurations.Any(source => source.Validation != null))
+                {
+                    opened.AddGauge("cluster_gossip_config_rejected_keys",
+                        "Shared configuration keys that failed validation.",
+                        () => RejectedKeys.Length);
+                }
                 meter = new NodeMeter(opened, name, services.GetService<IMeterFactory>());
                 WarmUp? warmUp = weight == null ? null : new WarmUp(opened, weight, lifetime!);
                 // A reload must not give an isolated node the configured seeds.
@@ -324,6 +426,14 @@ namespace ClusterGossip.Extensions.Hosting
                 });
             }
             return opened;
+        }
+
+        /// <summary>Lists a node, because keyed services cannot be enumerated.</summary>
+        internal sealed class Registration
+        {
+            internal Registration(string name) => Name = name;
+
+            internal string Name { get; }
         }
     }
 }

@@ -1,105 +1,146 @@
 using System;
 using System.Collections.Generic;
-using System.Globalization;
 using System.Linq;
-using System.Text;
-using System.Threading;
 using Microsoft.Extensions.Configuration;
 
 namespace ClusterGossip.Extensions.Hosting
 {
-    /// <summary>A configuration source that follows the shared values under a prefix.</summary>
+    /// <summary>The configuration provider for the shared values under a prefix.</summary>
     internal sealed class SharedConfiguration : ConfigurationProvider, IConfigurationSource
     {
-        // Reads fail while a node is unsynced or banned, and no event need follow the recovery.
-        private static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(500);
+        // Options are bound to the application's IConfiguration, so a candidate must be readable
+        // there. Only the validating thread sees it.
+        [ThreadStatic]
+        private static Trial? trial;
 
-        private readonly object loading = new object();
-        private readonly string prefix;
+        private volatile SharedLayer published;
 
-        internal SharedConfiguration(string prefix) => this.prefix = prefix;
-
-        public IConfigurationProvider Build(IConfigurationBuilder builder) => this;
-
-        /// <summary>Loads the values, and follows them until the result is disposed.</summary>
-        internal IDisposable Follow(ISharedValues values, NodeLog log)
+        internal SharedConfiguration(string prefix, SharedConfigurationOptions? validation)
         {
-            Timer? timer = null;
-            void Refresh()
-            {
-                try
-                {
-                    Read(values);
-                }
-                catch (GossipException)
-                {
-                    timer!.Change(RetryInterval, Timeout.InfiniteTimeSpan);
-                }
-                catch (ObjectDisposedException)
-                {
-                    // The last values stay in effect during shutdown.
-                }
-                catch (Exception error)
-                {
-                    // Listeners run here, such as an options binder that rejects a value.
-                    log.ChangeRefused(error.Message);
-                }
-            }
-            // The timer combines a burst of changes into few reloads.
-            timer = new Timer(_ => Refresh());
-            Subscription changes =
-                values.SubscribeShared(prefix, _ => timer.Change(0, Timeout.Infinite));
-            Refresh();
-            return Subscription.Create(() =>
-            {
-                changes.Dispose();
-                timer.Dispose();
-            });
+            Prefix = prefix;
+            Validation = validation;
+            published = LayerOf(Array.Empty<Entry>());
+            Data = published.Values;
         }
 
-        /// <summary>Adds a value. JSON becomes a section, as in appsettings.json.</summary>
-        private static void Flatten(Dictionary<string, string?> data, string path, object? value)
+        /// <summary>Raised by <see cref="IConfigurationRoot.Reload"/>.</summary>
+        internal event Action? Reloading;
+
+        internal string Prefix { get; }
+
+        /// <summary>Null if the source publishes every value.</summary>
+        internal SharedConfigurationOptions? Validation { get; }
+
+        internal IConfigurationRoot? Root { get; private set; }
+
+        private Trial? OwnTrial => trial?.Source == this ? trial : null;
+
+        public IConfigurationProvider Build(IConfigurationBuilder builder)
         {
-            string Child(object name) => path.Length == 0 ? $"{name}" : $"{path}:{name}";
-            switch (value)
+            Root ??= builder as IConfigurationRoot;
+            return this;
+        }
+
+        public override void Load()
+        {
+            if (OwnTrial == null)
             {
-                case Dictionary<string, object?> fields:
-                    foreach ((string name, object? field) in fields)
-                    {
-                        Flatten(data, Child(name), field);
-                    }
-                    break;
-                case List<object?> items:
-                    for (int index = 0; index < items.Count; index++)
-                    {
-                        Flatten(data, Child(index), items[index]);
-                    }
-                    break;
-                case byte[] bytes:
-                    data[path] = Encoding.UTF8.GetString(bytes);
-                    break;
-                case IConvertible scalar:
-                    data[path] = scalar.ToString(CultureInfo.InvariantCulture);
-                    break;
+                Reloading?.Invoke();
             }
         }
 
-        private void Read(ISharedValues values)
+        public override bool TryGet(string key, out string? value)
         {
-            lock (loading)
+            OwnTrial?.Values.Add(key);
+            SharedLayer layer = OwnTrial?.Candidate ?? published;
+            // .NET 10 binds an explicit null over a property's default, so avoid a needless null.
+            return layer.TryGet(key, out value)
+                || (layer.Hides(key, out value) && HasLowerValue(key));
+        }
+
+        public override IEnumerable<string> GetChildKeys(
+            IEnumerable<string> earlierKeys, string? parentPath)
+        {
+            OwnTrial?.Sections.Add(parentPath ?? string.Empty);
+            return (OwnTrial?.Candidate ?? published).GetChildKeys(earlierKeys, parentPath);
+        }
+
+        /// <summary>Runs a check as if these values were published. Null if it passes.</summary>
+        internal Trial? FindFailure(IEnumerable<Entry> entries, Action check)
+        {
+            Trial? outer = trial;
+            Trial current = new Trial(this, LayerOf(entries));
+            trial = current;
+            try
             {
-                var data = new Dictionary<string, string?>(StringComparer.OrdinalIgnoreCase);
-                // "Shop:Limit" overrides the field Limit of a JSON value under "Shop".
-                foreach (Entry entry in values.SharedEntries(prefix).OrderBy(e => e.Key.Length))
-                {
-                    Flatten(data, entry.Key[prefix.Length..], entry.Value);
-                }
-                if (data.Count != Data.Count || data.Except(Data).Any())
-                {
-                    Data = data;
-                    OnReload();
-                }
+                check();
+                return null;
             }
+            catch (Exception error)
+            {
+                current.Reason = error.Message;
+                return current;
+            }
+            finally
+            {
+                trial = outer;
+            }
+        }
+
+        /// <summary>Makes these values visible. Returns whether anything has changed.</summary>
+        internal bool Publish(IEnumerable<Entry> entries)
+        {
+            SharedLayer layer = LayerOf(entries);
+            if (layer.IsSameAs(published))
+            {
+                return false;
+            }
+            published = layer;
+            // Set writes to Data, and some libraries read it by reflection.
+            Data = layer.Values;
+            return true;
+        }
+
+        /// <exception cref="AggregateException">A listener has failed.</exception>
+        internal void NotifyListeners() => OnReload();
+
+        private SharedLayer LayerOf(IEnumerable<Entry> entries) =>
+            new SharedLayer(entries, Prefix, Validation != null);
+
+        private bool HasLowerValue(string key) => Root == null || Root.Providers
+            .TakeWhile(provider => provider != this)
+            .Any(provider => provider.TryGet(key, out _));
+
+        /// <summary>One run of a check against a candidate, and the paths that it read.</summary>
+        internal sealed class Trial
+        {
+            internal Trial(SharedConfiguration source, SharedLayer candidate)
+            {
+                Source = source;
+                Candidate = candidate;
+            }
+
+            internal SharedConfiguration Source { get; }
+
+            internal SharedLayer Candidate { get; }
+
+            internal List<string> Values { get; } = new List<string>();
+
+            internal List<string> Sections { get; } = new List<string>();
+
+            internal string Reason { get; set; } = string.Empty;
+
+            /// <summary>Whether a shared key can have influenced the check.</summary>
+            internal bool DependsOn(string key)
+            {
+                string path = key[Source.Prefix.Length..];
+                return Values.Concat(Sections).Any(read => SharedLayer.IsWithin(read, path))
+                    || Sections.Any(section => SharedLayer.IsWithin(path, section));
+            }
+
+            /// <summary>Whether the error quotes a key's path, as the binder's errors do.</summary>
+            internal bool Names(string key) => Reason.Contains(
+                $" at '{key[Source.Prefix.Length..]}'", StringComparison.OrdinalIgnoreCase);
         }
     }
 }

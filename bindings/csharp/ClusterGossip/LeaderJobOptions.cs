@@ -10,6 +10,12 @@ namespace ClusterGossip
         /// <summary><see cref="Node.QuorumAuto"/>, a fixed quorum, or 0 for no vote.</summary>
         public int Quorum { get; set; } = Node.QuorumAuto;
 
+        /// <summary>
+        /// Whether <c>AddLeaderService</c> calls the four additional methods of an
+        /// <c>IHostedLifecycleService</c> in each term. Other calls ignore it.
+        /// </summary>
+        public bool CallLifecycleMethods { get; set; }
+
         /// <summary>0.5 s to 60 s, rounded up to milliseconds; null for 3 s.</summary>
         public TimeSpan? Lease { get; set; }
 

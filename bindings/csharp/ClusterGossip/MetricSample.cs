@@ -45,6 +45,10 @@ namespace ClusterGossip
         /// <summary>The lines that describe the family in the text for Prometheus.</summary>
         internal string Head() => $"# HELP {Family} {Help}\n# TYPE {Family} {Type}\n";
 
+        /// <summary>The whole text of a family that has one series without labels.</summary>
+        internal string UnlabeledText() =>
+            Head() + Name + " " + Value.ToString("R", CultureInfo.InvariantCulture) + "\n";
+
         /// <summary>The line of the series, with the added label <c>node</c>.</summary>
         internal string Line(string node)
         {

@@ -14,7 +14,9 @@ namespace ClusterGossip.Tests
     public sealed class InjectionTests : HostFixture
     {
         private static readonly Type[] Interfaces =
-            { typeof(ILeaderElection), typeof(IKeyOwners), typeof(ISharedValues) };
+        {
+            typeof(ILeaderElection), typeof(IKeyOwners), typeof(ISharedValues), typeof(IMessages),
+        };
 
         private readonly ConcurrentQueue<string> steps = new();
 
@@ -78,6 +80,51 @@ namespace ClusterGossip.Tests
             AwaitLine("BackgroundServiceFaulted");
         }
 
+        public void OpeningTheRealNodeBesideAFakeWarnsUnlessItIsIsolated()
+        {
+            int Warnings(string gossip, bool opensFirst)
+            {
+                Logged.Clear();
+                using IHost host = Build(gossip,
+                    it => it.Services.AddSingleton(DispatchProxy.Create<INode, Unused>()));
+                _ = opensFirst ? NodeOf(host) : null;
+                host.Start();
+                NodeOf(host);
+                return Logged.Count(line => line.Id.Name == "JoinedDespiteFake");
+            }
+            Check.Equal(1, Warnings("", opensFirst: true));
+            Check.Equal(1, Warnings("", opensFirst: false));
+            Check.Equal(0, Warnings("'Isolated': true", opensFirst: true));
+        }
+
+        public async Task LifecycleMethodsNeedTheirOption()
+        {
+            using IHost host = BuildStaged(_ => { });
+            await host.StartAsync();
+            AwaitLine("LifecycleSkipped", nameof(LeaderJobOptions.CallLifecycleMethods));
+            Until("it starts", () => !steps.IsEmpty);
+            await host.StopAsync();
+            Check.Equal("start stop", string.Join(' ', steps));
+        }
+
+        public async Task RetryRunsTheWholeLifecycleAgainAndKeepsTheHost()
+        {
+            using IHost host = BuildStaged(it => it.Retry = it.CallLifecycleMethods = true);
+            await host.StartAsync();
+            AwaitLine("LeaderServiceFailed", nameof(Staged));
+            Until("it starts again", () => steps.Count == 9);
+            Check.Equal("starting start started stopping stop stopped starting start started",
+                string.Join(' ', steps));
+            await host.StopAsync();
+        }
+
+        private IHost BuildStaged(Action<LeaderJobOptions> configure) => Build("'Isolated': true",
+            it => it.Services.AddSingleton(steps).AddLeaderService<Staged>("job", options =>
+            {
+                options.Quorum = 0;
+                configure(options);
+            }));
+
         private IServiceCollection AddJob(IServiceCollection services) => services
             .AddSingleton(steps)
             .AddLeaderService<Job>("job", options => options.Lease = TimeSpan.FromSeconds(1));
@@ -95,6 +142,28 @@ namespace ClusterGossip.Tests
         {
             protected override object Invoke(MethodInfo targetMethod, object[] args) =>
                 throw new NotSupportedException(targetMethod.Name);
+        }
+
+        /// <summary>Fails in its third and fourth steps.</summary>
+        private sealed record Staged(ConcurrentQueue<string> Steps) : IHostedLifecycleService
+        {
+            public Task StartingAsync(CancellationToken cancellationToken) => Step("starting");
+
+            public Task StartAsync(CancellationToken cancellationToken) => Step("start");
+
+            public Task StartedAsync(CancellationToken cancellationToken) => Step("started");
+
+            public Task StoppingAsync(CancellationToken cancellationToken) => Step("stopping");
+
+            public Task StopAsync(CancellationToken cancellationToken) => Step("stop");
+
+            public Task StoppedAsync(CancellationToken cancellationToken) => Step("stopped");
+
+            private Task Step(string name)
+            {
+                Steps.Enqueue(name);
+                return Steps.Count is 3 or 4 ? throw new IOException(name) : Task.CompletedTask;
+            }
         }
 
         private sealed record FakeTerm(ulong Term, TimeSpan TimeLeft = default) : ILeadership

@@ -1,0 +1,198 @@
+using System;
+using System.Collections.Generic;
+using System.Linq;
+using System.Threading;
+using Microsoft.Extensions.Primitives;
+
+namespace ClusterGossip.Extensions.Hosting
+{
+    /// <summary>Keeps a configuration source up to date, and reports its problems.</summary>
+    internal sealed class SharedFollower : IDisposable
+    {
+        // Reads fail while a node is unsynced or banned, and no event need follow the recovery.
+        private static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(500);
+
+        private readonly object loading = new object();
+        private readonly SharedConfiguration source;
+        private readonly ISharedValues values;
+        private readonly NodeLog log;
+        private readonly Action[] checks;
+
+        // Combines a burst of changes into few reloads.
+        private readonly Timer timer;
+        private IDisposable? changes;
+        private IDisposable? otherLayers;
+        private Entry[] accepted = Array.Empty<Entry>();
+        private string[] warnings = Array.Empty<string>();
+        private volatile Dictionary<string, string> rejected = new Dictionary<string, string>();
+        private volatile bool isLoaded;
+        private volatile bool isDisposed;
+        private string? startError;
+
+        internal SharedFollower(SharedConfiguration source, ISharedValues values,
+            IServiceProvider services, NodeLog log)
+        {
+            this.source = source;
+            this.values = values;
+            this.log = log;
+            checks = source.Validation?.ChecksFor(services) ?? Array.Empty<Action>();
+            timer = new Timer(_ => Refresh());
+        }
+
+        /// <summary>Whether the source has ever had values that pass its checks.</summary>
+        internal bool IsLoaded => isLoaded;
+
+        internal IEnumerable<string> RejectedKeys => rejected.Keys;
+
+        public void Dispose()
+        {
+            isDisposed = true;
+            source.Reloading -= Refresh;
+            changes?.Dispose();
+            otherLayers?.Dispose();
+            timer.Dispose();
+        }
+
+        /// <summary>Loads the values if the node has synced, and follows them.</summary>
+        /// <exception cref="InvalidOperationException">A rejected key has no fallback.</exception>
+        internal void Start()
+        {
+            changes = values.SubscribeShared(source.Prefix, _ => timer.Change(0, Timeout.Infinite));
+            source.Reloading += Refresh;
+            if (source.Root != null)
+            {
+                otherLayers = ChangeToken.OnChange(source.Root.GetReloadToken, ReconsiderRejected);
+            }
+            lock (loading)
+            {
+                Refresh();
+                if (startError != null)
+                {
+                    throw new InvalidOperationException(startError);
+                }
+            }
+        }
+
+        /// <summary>A change of appsettings.json can make a rejected value valid.</summary>
+        private void ReconsiderRejected()
+        {
+            if ((rejected.Count > 0 || !isLoaded) && !Monitor.IsEntered(loading))
+            {
+                timer.Change(0, Timeout.Infinite);
+            }
+        }
+
+        private void Refresh()
+        {
+            try
+            {
+                lock (loading)
+                {
+                    // A mock may return null.
+                    Apply(values.SharedEntries(source.Prefix) ?? Array.Empty<Entry>());
+                }
+            }
+            catch (GossipException)
+            {
+                timer.Change(RetryInterval, Timeout.InfiniteTimeSpan);
+            }
+            catch (ObjectDisposedException)
+            {
+                // The last values stay in effect during shutdown.
+            }
+            catch (Exception error)
+            {
+                log.ChangeRefused("reading the shared values failed: " + error.Message);
+                isLoaded |= source.Validation == null;
+            }
+        }
+
+        private void Apply(IReadOnlyList<Entry> shared)
+        {
+            var validation = new SharedValidation(source, checks, accepted, shared);
+            accepted = validation.Run();
+            if (isDisposed)
+            {
+                // The checks may have failed only because the services are gone.
+                return;
+            }
+            List<string> problems = SpellingProblems(shared).ToList();
+            bool isValid = isLoaded || CheckFirstLoad(validation.Rejected, problems);
+            // A validator that was the first to read an IOptionsMonitor has cached a candidate.
+            if (source.Publish(accepted) || (!isLoaded && validation.Rejected.Count > 0))
+            {
+                NotifyListeners();
+            }
+            Report(validation.Rejected, problems);
+            isLoaded = isValid;
+        }
+
+        private bool CheckFirstLoad(Dictionary<string, string> reasons, List<string> problems)
+        {
+            var failures = checks.Select(check => source.FindFailure(accepted, check))
+                .OfType<SharedConfiguration.Trial>().ToArray();
+            problems.AddRange(failures.Select(failure =>
+                "The host is not ready, because its options are invalid: " + failure.Reason));
+            string[] causes = reasons
+                .Where(each => failures.Any(failure => failure.DependsOn(each.Key)))
+                .GroupBy(each => each.Value, each => each.Key)
+                .Select(keys => $"{string.Join(", ", keys)}: {keys.Key}")
+                .ToArray();
+            startError = causes.Length == 0 ? null
+                : "The options are invalid both with and without these shared values. Correct"
+                    + " them, or configure valid fallbacks. " + string.Join(" ", causes);
+            return failures.Length == 0;
+        }
+
+        private void NotifyListeners()
+        {
+            try
+            {
+                source.NotifyListeners();
+            }
+            catch (AggregateException error)
+            {
+                log.ListenerFailed(error.Message);
+            }
+        }
+
+        /// <summary>Logs each problem once, when it appears.</summary>
+        private void Report(Dictionary<string, string> reasons, List<string> problems)
+        {
+            foreach (KeyValuePair<string, string> each in reasons.Except(rejected))
+            {
+                log.SharedValueRejected(each.Key, each.Value);
+            }
+            foreach (string key in rejected.Keys.Except(reasons.Keys))
+            {
+                log.SharedValueCorrected(key);
+            }
+            foreach (string problem in problems.Except(warnings))
+            {
+                log.ConfigurationProblem(problem);
+            }
+            rejected = reasons;
+            warnings = problems.ToArray();
+        }
+
+        private IEnumerable<string> SpellingProblems(IEnumerable<Entry> shared)
+        {
+            var keys = shared.Select(entry => entry.Key);
+            foreach (var spellings in keys.GroupBy(key => key, StringComparer.OrdinalIgnoreCase))
+            {
+                if (spellings.Count() > 1)
+                {
+                    yield return $"The shared keys {string.Join(" and ", spellings)} set the same"
+                        + " configuration key, which ignores case. Unshare all but one";
+                }
+                string path = spellings.Key[source.Prefix.Length..];
+                if (path.Contains("__", StringComparison.Ordinal))
+                {
+                    yield return $"The shared key {spellings.Key} contains __, which separates"
+                        + " sections only in environment variables. Use "
+                        + source.Prefix + path.Replace("__", ":", StringComparison.Ordinal);
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,119 @@
+using System;
+using System.Collections.Generic;
+using System.Globalization;
+using System.Linq;
+using System.Text;
+using Microsoft.Extensions.Configuration;
+
+namespace ClusterGossip.Extensions.Hosting
+{
+    /// <summary>A set of shared values, flattened to configuration paths.</summary>
+    internal sealed class SharedLayer : ConfigurationProvider
+    {
+        /// <summary>The paths that hide the lower layers: "" for a list, null for null.</summary>
+        private readonly Dictionary<string, string?> replaced =
+            new Dictionary<string, string?>(StringComparer.OrdinalIgnoreCase);
+        private readonly bool replaces;
+
+        /// <param name="entries">The shared values.</param>
+        /// <param name="prefix">The start of each key, which is not part of the path.</param>
+        /// <param name="replaces">
+        /// Whether lists and null replace the lower layers, and a key's newest spelling wins.
+        /// </param>
+        internal SharedLayer(IEnumerable<Entry> entries, string prefix, bool replaces)
+        {
+            this.replaces = replaces;
+            // "Shop:Limit" overrides the field Limit of a JSON value under "Shop".
+            IOrderedEnumerable<Entry> ordered = entries.OrderBy(entry => entry.Key.Length);
+            if (replaces)
+            {
+                // The sequence number of a shared value is the time of its write.
+                ordered = ordered.ThenBy(entry => entry.Seq)
+                    .ThenBy(entry => entry.Key, StringComparer.Ordinal);
+            }
+            foreach (Entry entry in ordered)
+            {
+                Flatten(entry.Key[prefix.Length..], entry.Value);
+            }
+        }
+
+        internal IDictionary<string, string?> Values => Data;
+
+        public override IEnumerable<string> GetChildKeys(
+            IEnumerable<string> earlierKeys, string? parentPath) => base.GetChildKeys(
+                earlierKeys.Where(key => !Hides(Child(parentPath, key), out _)), parentPath);
+
+        /// <summary>Whether a path is the given section, or is inside it.</summary>
+        internal static bool IsWithin(string path, string section) => section.Length == 0
+            || (path.StartsWith(section, StringComparison.OrdinalIgnoreCase)
+                && (path.Length == section.Length || path[section.Length] == ':'));
+
+        /// <summary>Whether a list or null hides a lower value, and what is read instead.</summary>
+        internal bool Hides(string path, out string? substitute)
+        {
+            if (replaced.TryGetValue(path, out substitute))
+            {
+                return true;
+            }
+            return replaced.Count > 0
+                && ConfigurationPath.GetParentPath(path) is string parent && Hides(parent, out _);
+        }
+
+        internal bool IsSameAs(SharedLayer other) =>
+            AreSame(Data, other.Data) && AreSame(replaced, other.replaced);
+
+        private static bool AreSame(
+            IDictionary<string, string?> first, IDictionary<string, string?> second) =>
+            first.Count == second.Count && !first.Except(second).Any();
+
+        private static string Child(string? path, object name) =>
+            string.IsNullOrEmpty(path) ? $"{name}" : $"{path}:{name}";
+
+        /// <summary>Adds a value. JSON becomes a section, as in appsettings.json.</summary>
+        private void Flatten(string path, object? value)
+        {
+            switch (value)
+            {
+                case Dictionary<string, object?> fields:
+                    foreach ((string name, object? field) in fields)
+                    {
+                        Flatten(Child(path, name), field);
+                    }
+                    break;
+                case List<object?> items:
+                    Replace(path, string.Empty);
+                    if (replaces && items.Count == 0)
+                    {
+                        Data[path] = string.Empty;
+                    }
+                    for (int index = 0; index < items.Count; index++)
+                    {
+                        Flatten(Child(path, index), items[index]);
+                    }
+                    break;
+                case null:
+                    Replace(path, null);
+                    break;
+                case byte[] bytes:
+                    Data[path] = Encoding.UTF8.GetString(bytes);
+                    break;
+                case IConvertible scalar:
+                    Data[path] = scalar.ToString(CultureInfo.InvariantCulture);
+                    break;
+            }
+        }
+
+        private void Replace(string path, string? substitute)
+        {
+            if (!replaces)
+            {
+                return;
+            }
+            replaced[path] = substitute;
+            foreach (string key in Data.Keys.Where(key => IsWithin(key, path)).ToArray())
+            {
+                Data.Remove(key);
+            }
+        }
+    }
+}
