@@ -1,32 +1,11 @@
 // Run by test_signalr.py, which passes the ports and process IDs of three servers.
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
-import { EventEmitter, on } from "node:events";
 import { test } from "node:test";
-import { HubConnectionBuilder, JsonHubProtocol, LogLevel } from "@microsoft/signalr";
+import { FOREVER, connect } from "./signalr_client.mjs";
 
 const [A, B, C] = JSON.parse(process.argv[2]);
-const FOREVER = -1;
 const never = new Promise(() => {});
-
-async function connect(t, server, path = "chat", protocol = "json") {
-  const client = new HubConnectionBuilder()
-    .withUrl(`http://127.0.0.1:${server.port}/${path}`)
-    .withHubProtocol(Object.assign(new JsonHubProtocol(), { name: protocol }))
-    .configureLogging(LogLevel.None)
-    .build();
-  const emitter = new EventEmitter();
-  const said = on(emitter, "said");
-  client.on("said", (value) => void emitter.emit("said", value));
-  t.after(() => client.stop());
-  await client.start();
-  await client.invoke("join", "all");
-  return Object.assign(client, {
-    id: client.connectionId,
-    next: async () => (await said.next()).value[0],
-    answer: (handler) => (client.off("question"), client.on("question", handler)),
-  });
-}
 
 test("each audience reaches exactly its clients", async (t) => {
   const clients = {

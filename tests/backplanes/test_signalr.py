@@ -3,21 +3,91 @@
 from __future__ import annotations
 
 import json
+import signal
 import socket
 import subprocess
+import time
+from contextlib import ExitStack
 from pathlib import Path
 
+import hosts
 import pytest
 from adapters import NODE
 from clients import TIMEOUT
-from harness import Service
+from harness import Service, Worker
+from support.namespaces import ip
 from support.waiting import until
 
 pytestmark = pytest.mark.parametrize("service", ["signalr"], indirect=True)
 
+# AddClusterGossip instead of AddClusterGossipBackplane.
+PLAIN = "--Call=plain"
+SEEDS = f"{hosts.FIRST},{hosts.SECOND}"
 
-def test_official_client(service: Service) -> None:
-    workers = [service.run("serve", suspicion_stalled="1h") for _ in range(3)]
+
+def connect_stuck_client(service: Service, worker: Worker) -> None:
+    stuck = service.enter_context(socket.create_connection(("127.0.0.1", worker.port), TIMEOUT))
+    stuck.sendall(
+        b"GET /chat HTTP/1.1\r\nHost: localhost\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n"
+        b"Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\n\r\n"
+    )
+    assert b" 101 " in stuck.recv(4096)
+    handshake = b'{"protocol":"json","version":1}\x1e'
+    stuck.sendall(bytes([0x81, 0x80 | len(handshake), 0, 0, 0, 0]) + handshake)
+    assert b"{}" in stuck.recv(4096)
+
+
+class Incident:
+    """Two servers on two hosts. An outage cuts only the backplane, so clients stay connected."""
+
+    def __init__(self, service: Service, *arguments: str, **settings: str) -> None:
+        self.service = service
+        self.on_second_host = service.enter_context(hosts.second_host())
+        command = ["serve", "--urls=http://0.0.0.0:0", *arguments]
+        self.first = service.run(*command, seeds=SEEDS, **settings)
+        self.servers = [{"port": self.first.port}]
+        with self.on_second_host():
+            self.second = service.run(*command, seeds=SEEDS, **settings)
+        self.servers.append({"host": hosts.SECOND, "port": self.second.port})
+
+    def set_fault(self, kind: str, *, is_on: bool) -> None:
+        if kind == "pause":
+            self.second.signal(signal.SIGSTOP if is_on else signal.SIGCONT)
+            return
+        verb = "add" if is_on else "delete"
+        rules = [f"rule {verb} {end} 4711-4774 blackhole" for end in ("sport", "dport")]
+        ip(*rules)
+        with self.on_second_host():
+            ip(*rules)
+
+    def run(self, scenario: str, kind: str = "outage", seconds: float = 0) -> None:
+        script = Path(__file__).with_name("signalr_incidents.mjs")
+        command = [*NODE, script, scenario, json.dumps(self.servers)]
+        clients = self.service.enter_context(
+            subprocess.Popen(command, stdin=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
+        )
+        self.service.callback(clients.kill)
+        with ExitStack() as fault:
+            for line in clients.stderr:
+                print(line, end="")
+                if line == "step begin\n":
+                    self.set_fault(kind, is_on=True)
+                    fault.callback(self.set_fault, kind, is_on=False)
+                    end = time.monotonic() + seconds
+                elif line == "step dead\n":
+                    until("the server counts as dead", lambda: "dead" in self.first.log())
+                elif line == "step end\n":
+                    time.sleep(max(0, end - time.monotonic()))
+                    fault.close()
+                else:
+                    continue
+                print(file=clients.stdin, flush=True)
+        assert clients.wait(TIMEOUT) == 0
+
+
+@pytest.mark.parametrize("call", [PLAIN, "--Call=named"])
+def test_official_client(service: Service, call: str) -> None:
+    workers = [service.run("serve", call, suspicion_stalled="1h") for _ in range(3)]
     servers = json.dumps([{"port": worker.port, "pid": worker.process.pid} for worker in workers])
     cases = Path(__file__).with_name("signalr_cases.mjs")
     subprocess.run([*NODE, cases, servers], check=True, timeout=3 * TIMEOUT)
@@ -32,19 +102,91 @@ def test_missing_cluster_name_fails_the_start(service: Service) -> None:
 
 
 def test_client_that_stops_reading_is_closed_and_blocks_nobody(service: Service) -> None:
-    first, second = service.start(2)
+    first = service.run("serve", PLAIN)
+    second = service.run("serve", PLAIN)
     sender, reader = service.connect(first), service.connect(second)
-    stuck = service.enter_context(socket.create_connection(("127.0.0.1", second.port), TIMEOUT))
-    stuck.sendall(
-        b"GET /chat HTTP/1.1\r\nHost: localhost\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n"
-        b"Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\n\r\n"
-    )
-    assert b" 101 " in stuck.recv(4096)
-    handshake = b'{"protocol":"json","version":1}\x1e'
-    stuck.sendall(bytes([0x81, 0x80 | len(handshake), 0, 0, 0, 0]) + handshake)
-    assert b"{}" in stuck.recv(4096)
+    connect_stuck_client(service, second)
     for number in range(50):
         text = str(number).ljust(1_000_000)
         sender.call("say", "all", text)
         assert reader.take() == [text]
     until("the client is closed", lambda: "reads too slowly" in second.log())
+
+
+@pytest.mark.parametrize(("kind", "seconds"), [("outage", 3), ("pause", 20)])
+def test_no_message_group_change_or_result_is_lost(
+    service: Service, kind: str, seconds: int
+) -> None:
+    Incident(service).run("nothingIsLost", kind, seconds)
+
+
+def test_group_change_that_does_not_wait_is_queued(service: Service) -> None:
+    Incident(service, PLAIN).run("changesAreQueued")
+
+
+def test_outage_beyond_the_grace_fails_calls_and_gives_a_gap(service: Service) -> None:
+    Incident(service, message_grace="2s").run("lossIsReported")
+
+
+def test_slow_client_catches_up_or_reconnects(service: Service) -> None:
+    incident = Incident(service, f"--Backplane:MaxClientBacklog={10 << 20}")
+    incident.run("slowClientCatchesUpOrReconnects")
+
+
+def test_backlog_costs_about_a_pointer_per_message_and_client(service: Service) -> None:
+    worker = service.run("serve")
+    sender = service.connect(worker)
+    sender.call("tellId")
+    sender.call("remove", sender.take()[0], "all")
+    for _ in range(50):
+        connect_stuck_client(service, worker)
+    # Fills the sockets' buffers.
+    sender.call("flood", "all", 80, 100_000)
+    sender.call("tellMemory")
+    sender.call("flood", "all", 16_000, 80)
+    sender.call("tellMemory")
+    before = sender.take()[0]
+    growth = sender.take()[0] - before
+    print(f"the backlog takes {growth} bytes")
+    assert 8 < growth / (50 * 16_000) < 24
+
+
+def test_sends_with_a_cancelled_token_arrive(service: Service) -> None:
+    workers = service.start(2)
+    friend = service.connect(workers[0])
+    friend.call("tellId")
+    name = friend.take()[0]
+    for worker in workers:
+        leaver = service.connect(worker)
+        leaver.call("sayByeLater", name)
+        leaver.close()
+        assert friend.take(2) == ["bye", "bye, friend"]
+
+
+def test_returned_send_precedes_the_next_send_of_another_server(service: Service) -> None:
+    clients = [service.connect(worker) for worker in service.start(3)]
+    for _ in range(100):
+        clients[0].call("flood", "all", 2, 100_000)
+        clients[1].call("say", "all", "done")
+        for client in clients:
+            assert [text.strip() for text in client.take(3)] == ["0", "1", "done"]
+
+
+@pytest.mark.parametrize("order", ["before", "after"])
+def test_application_node_keeps_its_port(service: Service, order: str) -> None:
+    client = service.connect(service.run("serve", "--Call=named", f"--OwnNode={order}"))
+    service.publish("all", 1)
+    assert client.take() == ["0"]
+
+
+def test_crashing_job_delivers_its_messages_over_a_slow_link(service: Service) -> None:
+    on_second_host = service.enter_context(hosts.second_host())
+    worker = service.run("serve", seeds=SEEDS)
+    client = service.connect(worker)
+    with on_second_host():
+        shaping = "tc qdisc add dev second root tbf rate 100mbit burst 64kb latency 50ms"
+        subprocess.run(shaping.split(), check=True)
+        job = service.run("crash", PLAIN, seeds=SEEDS)
+    assert job.process.wait(TIMEOUT) != 0
+    assert [int(text) for text in client.take(100)] == list(range(100))
+    until("the job counts as crashed", lambda: "dead" in worker.log())

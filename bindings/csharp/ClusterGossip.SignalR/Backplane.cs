@@ -1,4 +1,5 @@
 using System;
+using System.Collections.Generic;
 using System.Diagnostics;
 using System.IO;
 using System.Linq;
@@ -13,7 +14,8 @@ namespace ClusterGossip.SignalR;
 /// A hub has a single topic. With a topic per user or group, each connect and join would have to
 /// wait until the cluster knows of the new listener.
 /// </remarks>
-internal sealed class Backplane(Node node, string topic, ILogger logger) : IDisposable
+internal sealed class Backplane(
+    Node node, string topic, GossipBackplaneOptions options, ILogger logger) : IDisposable
 {
     private const ChangeKind Departures = ChangeKind.MemberLeft | ChangeKind.MemberDead
         | ChangeKind.MemberRestarted | ChangeKind.MemberBanned;
@@ -22,19 +24,24 @@ internal sealed class Backplane(Node node, string topic, ILogger logger) : IDisp
     internal static readonly TimeSpan ReadyTimeout = TimeSpan.FromSeconds(15);
 
     // The same as in the Redis backplane.
-    private static readonly TimeSpan AckTimeout = TimeSpan.FromSeconds(30);
+    internal static readonly TimeSpan AckTimeout = TimeSpan.FromSeconds(30);
+
+    // How often to look at an unreachable server. No event marks the end of message_grace.
+    internal static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
 
     // Keeps messages in order while one of them waits for the node.
     private readonly SemaphoreSlim sendLock = new(1);
-    private Changes? messages;
+    private IBackplaneHandler handler = null!;
+    private volatile Changes? messages;
     private Subscription? departures;
     private Lazy<Task>? receiving;
     private volatile Task? listening;
 
-    /// <param name="handle">Gets the sender too. Returns whether the connection is here.</param>
-    /// <param name="lost">Gets a server that has departed, or whose messages were lost.</param>
-    internal void SetHandlers(Func<Envelope, string, bool> handle, Action<string> lost) =>
-        receiving = new(() => Listen(handle, lost));
+    internal void SetHandler(IBackplaneHandler receiver)
+    {
+        handler = receiver;
+        receiving = new(Listen);
+    }
 
     /// <summary>Starts listening, and waits until the other servers know of this server.</summary>
     internal Task WaitListeningAsync()
@@ -47,6 +54,35 @@ internal sealed class Backplane(Node node, string topic, ILogger logger) : IDisp
 
     internal bool IsRunning(string server) => node.Listeners(topic).Contains(server);
 
+    /// <summary>The other servers that run, or that are unreachable and may return.</summary>
+    internal IEnumerable<string> ExpectedServers() =>
+        node.ListenersWithGrace(topic).Where(server => server != node.Id);
+
+    /// <summary>Whether invocations that involve a server stay pending.</summary>
+    internal bool IsAwaited(string server) =>
+        options.WaitForUnreachableServers ? ExpectedServers().Contains(server) : IsRunning(server);
+
+    /// <summary>Returns true when a server runs, and false when it is no longer awaited.</summary>
+    internal async Task<bool> WaitForReturnAsync(string server, CancellationToken token)
+    {
+        while (!IsRunning(server))
+        {
+            if (!IsAwaited(server))
+            {
+                return false;
+            }
+            await Task.Delay(PollInterval, token).ConfigureAwait(false);
+        }
+        return true;
+    }
+
+    /// <summary>Whether a server has neither left nor been replaced, and may still run.</summary>
+    internal bool IsDead(string server) =>
+        node.Members(departed: true).Any(it => it.Id == server && it.Status == MemberStatus.Dead);
+
+    /// <summary>Handles the messages that have arrived, without waiting for the loop.</summary>
+    internal void CatchUp() => messages?.HandleQueued(Dispatch);
+
     /// <summary>Sends to one server, or to all others if <paramref name="to"/> is null.</summary>
     internal Task SendAsync(Envelope envelope, string? to, CancellationToken token)
     {
@@ -55,56 +91,44 @@ internal sealed class Backplane(Node node, string topic, ILogger logger) : IDisp
             data.Length, () => node.Send(topic, data, to, noSelf: to == null), token);
     }
 
-    /// <summary>
-    /// Has the connection's server run a command, and returns that server, or null if there is
-    /// none. Each server gets its own request, so that a paused bystander causes no delay.
-    /// </summary>
-    internal async Task<string?> AskOwnerAsync(Envelope envelope, CancellationToken token)
+    /// <summary>Like <see cref="SendAsync"/>, but skips a server that is gone.</summary>
+    internal async Task SendIfExpectedAsync(Envelope envelope, string? to)
+    {
+        try
+        {
+            await SendAsync(envelope, to, default).ConfigureAwait(false);
+        }
+        catch (GossipNotFoundException)
+        {
+            // Its connections have ended with it.
+        }
+    }
+
+    /// <summary>Waits for a send, and then until the responsive servers have queued it.</summary>
+    internal async Task WaitDeliveredAsync(Task sent, CancellationToken token)
+    {
+        await sent.ConfigureAwait(false);
+        try
+        {
+            await node.WaitDeliveredAsync(null, token).ConfigureAwait(false);
+        }
+        catch (Exception error) when (
+            error is ObjectDisposedException or GossipException { Status: GossipStatus.Left })
+        {
+            // The message was accepted, and a leaving node flushes it.
+        }
+    }
+
+    /// <summary>Waits until this process knows the servers, and they can answer it.</summary>
+    internal async Task WaitReadyAsync(CancellationToken token)
     {
         // A background job must find the servers before it listens: see BackplaneNode.
         await node.WaitSyncedAsync(ReadyTimeout, token).ConfigureAwait(false);
         await WaitListeningAsync().WaitAsync(token).ConfigureAwait(false);
-        byte[] data = envelope.Encode();
-        using var found = CancellationTokenSource.CreateLinkedTokenSource(token);
-        string? owner = null;
-        async Task TryAsync(string server)
-        {
-            if (await AskAsync(server, data, found.Token).ConfigureAwait(false))
-            {
-                owner = server;
-                found.Cancel();
-            }
-        }
-        try
-        {
-            var others = node.Listeners(topic).Where(server => server != node.Id);
-            await Task.WhenAll(others.Select(TryAsync)).ConfigureAwait(false);
-        }
-        catch (Exception) when (owner != null)
-        {
-            // The other servers' outcomes no longer matter.
-        }
-        return owner;
     }
 
-    public void Dispose()
-    {
-        messages?.Dispose();
-        departures?.Dispose();
-    }
-
-    private Task Listen(Func<Envelope, string, bool> handle, Action<string> lost)
-    {
-        messages = node.Listen(topic, noSelf: true, replies: true);
-        departures = node.Subscribe(new ChangeFilter { Kinds = Departures }, it => lost(it.Member));
-        // The loop must not keep the context of the request that happened to start it.
-        using (ExecutionContext.SuppressFlow())
-        {
-            return Task.Run(() => ReceiveAsync(messages, handle, lost));
-        }
-    }
-
-    private async Task<bool> AskAsync(string server, byte[] data, CancellationToken token)
+    /// <summary>Whether the server has the connection; null if it departs or refuses.</summary>
+    internal async Task<bool?> AskAsync(string server, byte[] data, CancellationToken token)
     {
         Task<Entry> Start()
         {
@@ -121,8 +145,45 @@ internal sealed class Backplane(Node node, string topic, ILogger logger) : IDisp
         }
         catch (GossipException error) when (error is GossipNotFoundException || !IsRunning(server))
         {
-            return false;
+            return null;
         }
+    }
+
+    public void Dispose()
+    {
+        messages?.Dispose();
+        departures?.Dispose();
+    }
+
+    private Task Listen()
+    {
+        messages = node.Listen(topic, noSelf: true, replies: true);
+        departures = node.Subscribe(
+            new ChangeFilter { Kinds = Departures }, it => { _ = ReportDepartureAsync(it); });
+        // The loop must not keep the context of the request that happened to start it.
+        using (ExecutionContext.SuppressFlow())
+        {
+            return Task.Run(() => ReceiveAsync(messages));
+        }
+    }
+
+    private async Task ReportDepartureAsync(Change departure)
+    {
+        try
+        {
+            if (departure.Kind == ChangeKind.MemberDead && options.WaitForUnreachableServers
+                && await WaitForReturnAsync(departure.Member, default).ConfigureAwait(false))
+            {
+                return;
+            }
+            // Its last results may still be queued.
+            CatchUp();
+        }
+        catch (Exception error) when (error is ObjectDisposedException or GossipException)
+        {
+            // This node has ended, so no result can arrive.
+        }
+        handler.OnDeparture(departure.Member);
     }
 
     private async Task<T> WhenReadyAsync<T>(int size, Func<T> send, CancellationToken token)
@@ -151,21 +212,11 @@ internal sealed class Backplane(Node node, string topic, ILogger logger) : IDisp
         }
     }
 
-    private async Task ReceiveAsync(
-        Changes source, Func<Envelope, string, bool> handle, Action<string> lost)
+    private async Task ReceiveAsync(Changes source)
     {
         try
         {
-            await foreach (Change message in source.ConfigureAwait<Change>(false))
-            {
-                if (message.Gap)
-                {
-                    Log.Gap(logger, message.Member, null);
-                    lost(message.Member);
-                    continue;
-                }
-                Dispatch(message, handle);
-            }
+            await source.HandleAllAsync(Dispatch).ConfigureAwait(false);
         }
         catch (GossipException error)
         {
@@ -173,11 +224,18 @@ internal sealed class Backplane(Node node, string topic, ILogger logger) : IDisp
         }
     }
 
-    private void Dispatch(Change message, Func<Envelope, string, bool> handle)
+    private void Dispatch(Change message)
     {
         try
         {
-            bool isHere = handle(Envelope.Decode(message.Raw), message.Member);
+            if (message.Gap)
+            {
+                Log.Gap(logger, message.Member, null);
+                bool isKnown = message.Member.Length > 0 && message.Member != node.Id;
+                handler.OnGap(isKnown ? message.Member : null);
+                return;
+            }
+            bool isHere = handler.Handle(Envelope.Decode(message.Raw), message.Member);
             if (message.Seq != 0)
             {
                 node.Reply(message, isHere);

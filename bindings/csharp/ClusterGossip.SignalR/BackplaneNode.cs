@@ -8,12 +8,14 @@ namespace ClusterGossip.SignalR;
 /// A background job must not listen, because only a node without listeners waits for paused
 /// servers. Hubs therefore start listening with the web server, or on demand.
 /// </remarks>
-internal sealed class BackplaneNode(Node node) : IDisposable
+internal sealed class BackplaneNode(Node node, GossipBackplaneOptions options) : IDisposable
 {
     private readonly CancellationTokenSource serving = new();
     private Changes? placeholder;
 
     internal Node Node => node;
+
+    internal GossipBackplaneOptions Options => options;
 
     /// <summary>Triggered when this process starts a web server.</summary>
     internal CancellationToken Serving => serving.Token;

@@ -18,23 +18,24 @@ namespace ClusterGossip.SignalR;
 /// once, and sends the result in a separate message, because a user may take longer than any
 /// request timeout. Exception types and texts are the same as in the Redis backplane.
 /// </remarks>
-internal sealed class ClientResults(Backplane backplane, HubProtocols protocols, ILogger logger)
+internal sealed class ClientResults(
+    Backplane backplane, ConnectionOwners owners, HubProtocols protocols, ILogger logger)
 {
     private const string Canceled = "Invocation canceled by the server.";
     private const string Disconnected = "Connection disconnected.";
 
     private readonly ConcurrentDictionary<string, Invocation> pending = new();
 
-    internal async Task<T> InvokeAsync<T>(string connectionId, HubConnectionContext? local,
+    internal async Task<T> InvokeAsync<T>(string connectionId, LocalClient? local,
         InvocationMessage message, CancellationToken token)
     {
         var invocation = new Invocation(message.InvocationId!, connectionId, typeof(T));
         pending[invocation.Id] = invocation;
-        using var aborted = local?.ConnectionAborted.Register(() => invocation.Outcome
+        using var aborted = local?.Connection.ConnectionAborted.Register(() => invocation.Outcome
             .TrySetException(new IOException($"Connection '{connectionId}' disconnected.")));
         try
         {
-            await (local?.WriteAsync(message, token).AsTask()
+            await (local?.WriteAsync(message, token)
                 ?? SendToOwnerAsync(invocation, message, token)).ConfigureAwait(false);
             var outcome = await invocation.Outcome.Task.WaitAsync(token).ConfigureAwait(false);
             return outcome.HasResult ? (T)outcome.Result! : throw new HubException(outcome.Error);
@@ -63,8 +64,7 @@ internal sealed class ClientResults(Backplane backplane, HubProtocols protocols,
         pending[invocation.Id] = invocation;
         using var aborted =
             connection.ConnectionAborted.Register(() => invocation.Fail(Disconnected));
-        var message = new SerializedHubMessage(envelope.Payloads);
-        if (!await client.WriteAsync(envelope, message).ConfigureAwait(false))
+        if (!client.TryEnqueue(new Outgoing.Shared(envelope.Payloads)))
         {
             invocation.Fail("The client's server could not write the invocation. See its log.");
         }
@@ -140,10 +140,20 @@ internal sealed class ClientResults(Backplane backplane, HubProtocols protocols,
             Subject = invocation.Id,
             Payloads = protocols.Serialize(message),
         };
-        invocation.Peer = await backplane.AskOwnerAsync(envelope, token).ConfigureAwait(false)
+        using var search = CancellationTokenSource.CreateLinkedTokenSource(token);
+        Task<string?> owner = owners.RunAsync(envelope, search.Token);
+        // After an outage, the result can arrive before the confirmation.
+        await Task.WhenAny(owner, invocation.Outcome.Task).ConfigureAwait(false);
+        if (invocation.Outcome.Task.IsCompleted)
+        {
+            await search.CancelAsync().ConfigureAwait(false);
+            await ((Task)owner).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            return;
+        }
+        invocation.Peer = await owner.ConfigureAwait(false)
             ?? throw new IOException($"Connection '{invocation.ConnectionId}' does not exist.");
         // Abandon misses a server that departed before Peer was set.
-        if (!backplane.IsRunning(invocation.Peer))
+        if (!backplane.IsAwaited(invocation.Peer))
         {
             invocation.Fail(Disconnected);
         }

@@ -22,6 +22,12 @@ internal enum Command : byte
 /// <summary>A message between servers. Readers ignore appended fields.</summary>
 internal sealed record Envelope(Command Command)
 {
+    /// <summary>
+    /// Tells a server that its messages were lost. It cancels no invocation, so a server that does
+    /// not know this meaning ignores it.
+    /// </summary>
+    internal static readonly Envelope LossReport = new(Command.Cancel);
+
     /// <summary>The connections, groups or users that the command addresses.</summary>
     internal IReadOnlyList<string> Targets { get; init; } = [];
 

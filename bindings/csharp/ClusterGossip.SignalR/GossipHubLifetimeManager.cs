@@ -12,37 +12,43 @@ using Microsoft.Extensions.Options;
 namespace ClusterGossip.SignalR;
 
 /// <summary>Applies a hub's operations to the local clients and to the other servers.</summary>
-internal sealed class GossipHubLifetimeManager<THub> : HubLifetimeManager<THub>, IDisposable
+internal sealed class GossipHubLifetimeManager<THub>
+    : HubLifetimeManager<THub>, IBackplaneHandler, IDisposable
     where THub : Hub
 {
     private readonly LocalClients clients = new();
     private readonly ILogger logger;
     private readonly HubProtocols protocols;
     private readonly Backplane backplane;
+    private readonly GossipBackplaneOptions options;
+    private readonly ConnectionOwners owners;
     private readonly ClientResults results;
 
     public GossipHubLifetimeManager(BackplaneNode node, IHubProtocolResolver resolver,
         IOptions<HubOptions> allHubs, IOptions<HubOptions<THub>> thisHub, ILoggerFactory loggers)
     {
+        options = node.Options;
         logger = loggers.CreateLogger("ClusterGossip.SignalR");
         protocols = new HubProtocols(
             resolver, thisHub.Value.SupportedProtocols ?? allHubs.Value.SupportedProtocols);
         // Unlike FullName, this has no assembly versions, which differ during a rollout.
-        backplane = new Backplane(node.Node, $"signalr/{typeof(THub)}", logger);
-        results = new ClientResults(backplane, protocols, logger);
-        backplane.SetHandlers(Handle, results.Abandon);
+        backplane = new Backplane(node.Node, $"signalr/{typeof(THub)}", options, logger);
+        owners = new ConnectionOwners(backplane, options.WaitForUnreachableServers);
+        results = new ClientResults(backplane, owners, protocols, logger);
+        backplane.SetHandler(this);
         node.Serving.Register(() => _ = backplane.WaitListeningAsync());
     }
 
     public override async Task OnConnectedAsync(HubConnectionContext connection)
     {
         // The client already has its handshake response, so it may expect messages from now on.
-        clients.Add(new LocalClient(connection, logger));
+        clients.Add(new LocalClient(connection, options.MaxClientBacklog, logger));
         await backplane.WaitListeningAsync().ConfigureAwait(false);
     }
 
     public override Task OnDisconnectedAsync(HubConnectionContext connection)
     {
+        clients.Find(connection.ConnectionId)?.DropBacklog();
         clients.Remove(connection.ConnectionId);
         return Task.CompletedTask;
     }
@@ -60,9 +66,13 @@ internal sealed class GossipHubLifetimeManager<THub> : HubLifetimeManager<THub>,
         object?[] args, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(connectionId);
-        return clients.Find(connectionId)?.Connection is HubConnectionContext local
-            ? local.WriteAsync(new InvocationMessage(methodName, args), cancellationToken).AsTask()
-            : SendConnectionsAsync([connectionId], methodName, args, cancellationToken);
+        if (clients.Find(connectionId) is not LocalClient local)
+        {
+            return SendConnectionsAsync([connectionId], methodName, args, cancellationToken);
+        }
+        KeepOrder();
+        var message = new InvocationMessage(methodName, args);
+        return local.WriteAsync(message, Honored(cancellationToken));
     }
 
     public override Task SendConnectionsAsync(IReadOnlyList<string> connectionIds,
@@ -106,7 +116,8 @@ internal sealed class GossipHubLifetimeManager<THub> : HubLifetimeManager<THub>,
     {
         ArgumentNullException.ThrowIfNull(connectionId);
         var message = new InvocationMessage(Guid.NewGuid().ToString("N"), methodName, args);
-        HubConnectionContext? local = clients.Find(connectionId)?.Connection;
+        KeepOrder();
+        LocalClient? local = clients.Find(connectionId);
         return results.InvokeAsync<T>(connectionId, local, message, cancellationToken);
     }
 
@@ -137,16 +148,32 @@ internal sealed class GossipHubLifetimeManager<THub> : HubLifetimeManager<THub>,
             ExcludedConnections = [.. (excluded ?? []).OfType<string>()],
         };
 
+    private CancellationToken Honored(CancellationToken token) =>
+        options.IgnoreCancellation ? CancellationToken.None : token;
+
+    /// <summary>
+    /// Server A's send returns once B's node has queued the message. B must pass it to its clients
+    /// before B's own next operation, which reaches those clients directly.
+    /// </summary>
+    private void KeepOrder()
+    {
+        if (options.OrderedSends)
+        {
+            backplane.CatchUp();
+        }
+    }
+
     private Task SendAsync(Envelope to, string method, object?[] args, CancellationToken token)
     {
         var payloads = protocols.Serialize(new InvocationMessage(method, args));
         Envelope envelope = to with { Payloads = payloads };
-        Task sent = backplane.SendAsync(envelope, null, token);
+        KeepOrder();
+        Task sent = backplane.SendAsync(envelope, null, Honored(token));
         if (!sent.IsFaulted && !sent.IsCanceled)
         {
             clients.Deliver(envelope);
         }
-        return sent;
+        return options.OrderedSends ? backplane.WaitDeliveredAsync(sent, Honored(token)) : sent;
     }
 
     private Task ChangeGroupAsync(
@@ -155,12 +182,40 @@ internal sealed class GossipHubLifetimeManager<THub> : HubLifetimeManager<THub>,
         ArgumentNullException.ThrowIfNull(connectionId);
         ArgumentNullException.ThrowIfNull(groupName);
         var envelope = new Envelope(command) { Targets = [connectionId], Subject = groupName };
+        KeepOrder();
         return clients.ChangeGroup(envelope)
             ? Task.CompletedTask
-            : backplane.AskOwnerAsync(envelope, token);
+            : owners.ChangeGroupAsync(envelope, Honored(token));
     }
 
-    private bool Handle(Envelope envelope, string sender)
+    private async Task ReportGapAsync(Func<BackplaneGap, Task> onGap, string? sender)
+    {
+        try
+        {
+            var gap = new BackplaneGap(typeof(THub), sender, new LocalProxy(clients, protocols));
+            await onGap(gap).ConfigureAwait(false);
+        }
+        catch (Exception error)
+        {
+            Log.GapHandlerFailed(logger, typeof(THub).Name, error);
+        }
+    }
+
+    void IBackplaneHandler.OnGap(string? sender)
+    {
+        if (options.OnGap is { } onGap)
+        {
+            // A request's thread may be catching up, and the handler must not see its context.
+            ThreadPool.UnsafeQueueUserWorkItem(state => _ = ReportGapAsync(onGap, sender), null);
+        }
+        _ = backplane.SendIfExpectedAsync(Envelope.LossReport, sender);
+        owners.NoteLoss(sender);
+        results.Abandon(sender);
+    }
+
+    void IBackplaneHandler.OnDeparture(string server) => results.Abandon(server);
+
+    bool IBackplaneHandler.Handle(Envelope envelope, string sender)
     {
         switch (envelope.Command)
         {
@@ -172,6 +227,9 @@ internal sealed class GossipHubLifetimeManager<THub> : HubLifetimeManager<THub>,
             case Command.Complete:
                 results.CompleteFromServer(envelope);
                 break;
+            case Command.Cancel when envelope.Subject == Envelope.LossReport.Subject:
+                owners.NoteLoss(sender);
+                break;
             case Command.Cancel:
                 results.Cancel(envelope.Subject);
                 break;
@@ -180,5 +238,16 @@ internal sealed class GossipHubLifetimeManager<THub> : HubLifetimeManager<THub>,
                 break;
         }
         return false;
+    }
+
+    private sealed class LocalProxy(LocalClients clients, HubProtocols protocols) : IClientProxy
+    {
+        public Task SendCoreAsync(
+            string method, object?[] args, CancellationToken cancellationToken = default)
+        {
+            var payloads = protocols.Serialize(new InvocationMessage(method, args));
+            clients.Deliver(new Envelope(Command.SendAll) { Payloads = payloads });
+            return Task.CompletedTask;
+        }
     }
 }

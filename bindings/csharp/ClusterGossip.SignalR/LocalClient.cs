@@ -2,18 +2,24 @@ using System;
 using System.Collections.Generic;
 using System.Threading;
 using System.Threading.Tasks;
+using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.SignalR;
+using Microsoft.AspNetCore.SignalR.Protocol;
 using Microsoft.Extensions.Logging;
 
 namespace ClusterGossip.SignalR;
 
-/// <summary>A connection to this server.</summary>
-internal sealed class LocalClient(HubConnectionContext connection, ILogger logger)
+/// <summary>A connection to this server, and the messages that wait for it.</summary>
+internal sealed class LocalClient(HubConnectionContext connection, long backlogMax, ILogger logger)
 {
-    // In bytes. Redis applies the same default limit to a slow subscriber.
-    private const long BacklogMax = 32 << 20;
+    // The connection keeps pending writes in order, also with SignalR's own messages, such as the
+    // result of a hub method. But each costs hundreds of bytes, so a longer backlog waits here.
+    private const int WritesMax = 64;
 
+    private readonly Queue<Outgoing> waiting = new();
     private long backlog;
+    private int writes;
+    private bool isClosed;
 
     internal HubConnectionContext Connection => connection;
 
@@ -22,48 +28,113 @@ internal sealed class LocalClient(HubConnectionContext connection, ILogger logge
 
     internal HashSet<string> Groups { get; } = [];
 
-    /// <summary>
-    /// Never throws, and returns whether the write succeeded. The connection keeps pending writes
-    /// in order, so callers need not wait for a slow client.
-    /// </summary>
-    internal async Task<bool> WriteAsync(Envelope envelope, SerializedHubMessage message)
+    /// <summary>Writes a message after the backlog, and waits for the write.</summary>
+    internal Task WriteAsync(HubMessage message, CancellationToken token)
     {
-        int size = 0;
+        var direct = new Outgoing.Direct(message, token);
+        return TryEnqueue(direct) ? direct.WaitWrittenAsync() : Task.CompletedTask;
+    }
+
+    /// <summary>Never throws or waits. Returns whether the message was accepted.</summary>
+    internal bool TryEnqueue(Outgoing message)
+    {
         try
         {
-            size = SizeIn(connection.Protocol.Name, envelope);
-            if (Interlocked.Add(ref backlog, size) <= BacklogMax)
+            int size = message.SizeFor(connection);
+            lock (waiting)
             {
-                await connection.WriteAsync(message).ConfigureAwait(false);
-                return true;
+                if (isClosed)
+                {
+                    return false;
+                }
+                if (backlog == 0 || size == 0 || size <= backlogMax - backlog)
+                {
+                    backlog += size;
+                    waiting.Enqueue(message);
+                    StartWrites();
+                    return true;
+                }
+                DropBacklog();
             }
-            if (!connection.ConnectionAborted.IsCancellationRequested)
-            {
-                Log.SlowClient(logger, connection.ConnectionId, null);
-                connection.Abort();
-            }
+            Log.SlowClient(logger, connection.ConnectionId, null);
+            CloseForReconnect();
         }
         catch (Exception error)
         {
             Log.WriteFailed(logger, connection.ConnectionId, error);
         }
-        finally
-        {
-            Interlocked.Add(ref backlog, -size);
-        }
         return false;
     }
 
-    private static int SizeIn(string protocol, Envelope envelope)
+    /// <summary>Also refuses later messages, which would hide the loss from the client.</summary>
+    internal void DropBacklog()
     {
-        foreach (SerializedMessage payload in envelope.Payloads)
+        lock (waiting)
         {
-            if (payload.ProtocolName == protocol)
+            isClosed = true;
+            while (waiting.TryDequeue(out Outgoing? message))
             {
-                return payload.Serialized.Length;
+                message.Drop();
             }
         }
-        throw new InvalidOperationException(
-            $"The sender lacks the {protocol} protocol. Add the same protocols on all servers.");
+    }
+
+    private void CloseForReconnect()
+    {
+        // Abort tells the client not to reconnect.
+        if (connection.Features.Get<IConnectionLifetimeNotificationFeature>() is { } lifetime)
+        {
+            lifetime.RequestClose();
+        }
+        else
+        {
+            connection.Abort();
+        }
+    }
+
+    private void StartWrites()
+    {
+        while (writes < WritesMax && waiting.TryDequeue(out Outgoing? message))
+        {
+            int size = message.SizeFor(connection);
+            Task write = WriteOrLogAsync(message);
+            if (write.IsCompleted)
+            {
+                backlog -= size;
+            }
+            else
+            {
+                writes++;
+                _ = ContinueAfterAsync(write, size);
+            }
+        }
+    }
+
+    private async Task WriteOrLogAsync(Outgoing message)
+    {
+        try
+        {
+            await message.WriteTo(connection).ConfigureAwait(false);
+        }
+        catch (Exception error)
+        {
+            message.Drop();
+            Log.WriteFailed(logger, connection.ConnectionId, error);
+        }
+    }
+
+    private async Task ContinueAfterAsync(Task write, int size)
+    {
+        await write.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+        lock (waiting)
+        {
+            writes--;
+            backlog -= size;
+            StartWrites();
+            if (writes == 0)
+            {
+                waiting.TrimExcess();
+            }
+        }
     }
 }

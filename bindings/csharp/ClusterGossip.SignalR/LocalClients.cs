@@ -1,6 +1,5 @@
 using System.Collections.Generic;
 using System.Linq;
-using Microsoft.AspNetCore.SignalR;
 
 namespace ClusterGossip.SignalR;
 
@@ -74,13 +73,13 @@ internal sealed class LocalClients
 
     internal void Deliver(Envelope envelope)
     {
-        var message = new SerializedHubMessage(envelope.Payloads);
+        var message = new Outgoing.Shared(envelope.Payloads);
         HashSet<string> excluded = [.. envelope.ExcludedConnections];
         foreach (LocalClient client in Recipients(envelope))
         {
             if (!excluded.Contains(client.Connection.ConnectionId))
             {
-                _ = client.WriteAsync(envelope, message);
+                client.TryEnqueue(message);
             }
         }
     }

@@ -24,6 +24,9 @@ internal static class Log
     internal static readonly Action<ILogger, string, Exception?> ReceiveFailed =
         Define(6, nameof(ReceiveFailed), "Failed to receive from {Source}");
 
+    internal static readonly Action<ILogger, string, Exception?> GapHandlerFailed =
+        Define(7, nameof(GapHandlerFailed), "The OnGap handler failed for hub {Hub}");
+
     private static Action<ILogger, string, Exception?> Define(int id, string name, string text) =>
         LoggerMessage.Define<string>(LogLevel.Warning, new EventId(id, name), text);
 }

@@ -9,6 +9,30 @@ internal class ChatHub : Hub
 {
     public override Task OnConnectedAsync() => Join("all");
 
+    public override async Task OnDisconnectedAsync(Exception? exception)
+    {
+        if (Context.Items.TryGetValue("friend", out object? friend))
+        {
+            await Clients.Others.SendAsync("said", "bye", Context.ConnectionAborted);
+            IClientProxy client = Clients.Client((string)friend!);
+            await client.SendAsync("said", "bye, friend", Context.ConnectionAborted);
+        }
+    }
+
+    public Task TellId() => Clients.Caller.SendAsync("said", Context.ConnectionId);
+
+    public void SayByeLater(string friend) => Context.Items["friend"] = friend;
+
+    public Task TellMemory() => Clients.Caller.SendAsync("said", GC.GetTotalMemory(true));
+
+    public async Task Flood(string room, int count, int size)
+    {
+        for (int number = 0; number < count; number++)
+        {
+            await Say(room, $"{number}".PadRight(size));
+        }
+    }
+
     public Task Join(string room) => Add(Context.ConnectionId, room);
 
     public Task Add(string connection, string room) => Groups.AddToGroupAsync(connection, room);

@@ -1,8 +1,9 @@
-// The chat application for SignalR. See adapters.py.
+// The chat application for SignalR. See adapters.py. test_signalr.py also passes --NAME=VALUE.
 using System;
 using System.Globalization;
 using System.Linq;
 using Chat;
+using ClusterGossip.SignalR;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.SignalR;
 using Microsoft.AspNetCore.SignalR.Protocol;
@@ -11,19 +12,36 @@ using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 
 var builder = WebApplication.CreateBuilder(
-    ["--urls=http://127.0.0.1:0", $"--contentRoot={AppContext.BaseDirectory}"]);
+    ["--urls=http://127.0.0.1:0", $"--contentRoot={AppContext.BaseDirectory}", .. args]);
 builder.Logging
     .SetMinimumLevel(LogLevel.Warning)
     .AddConsole(options => options.LogToStandardErrorThreshold = LogLevel.Trace);
-builder.Services
+void AddOwnNode(string order)
+{
+    if (builder.Configuration["OwnNode"] == order)
+    {
+        builder.Services.AddClusterGossip(settings => settings.Bind = ":4711");
+    }
+}
+AddOwnNode("before");
+var signalR = builder.Services
     .AddSingleton<IUserIdProvider, UserFromQuery>()
     .AddSignalR(options =>
     {
         options.EnableDetailedErrors = true;
         options.MaximumReceiveMessageSize = null;
-        options.MaximumParallelInvocationsPerClient = 2;
-    })
-    .AddClusterGossip();
+        options.MaximumParallelInvocationsPerClient = 16;
+    });
+_ = builder.Configuration["Call"] switch
+{
+    "plain" => signalR.AddClusterGossip(),
+    "named" => signalR.AddClusterGossipBackplane(builder.Configuration["CLUSTER_GOSSIP_CLUSTER"]!),
+    _ => signalR.AddClusterGossipBackplane(),
+};
+AddOwnNode("after");
+builder.Services.AddOptions<GossipBackplaneOptions>()
+    .BindConfiguration("Backplane")
+    .Configure(options => options.OnGap = gap => gap.Clients.SendAsync("said", "gap"));
 builder.Services.AddSingleton<IHubProtocol, PascalCaseProtocol>();
 var app = builder.Build();
 
@@ -35,6 +53,16 @@ if (args is ["publish", string room, string count])
         await hub.Clients.Group(room).SendAsync("said", $"{number}");
     }
     return;
+}
+
+if (args is ["crash", ..])
+{
+    var hub = app.Services.GetRequiredService<IHubContext<ChatHub>>();
+    for (int number = 0; number < 100; number++)
+    {
+        await hub.Clients.All.SendAsync("said", $"{number}".PadRight(100_000));
+    }
+    throw new InvalidOperationException("The job has failed.");
 }
 
 // Without the longer timeout, SignalR might close a stuck client before the backplane does.
