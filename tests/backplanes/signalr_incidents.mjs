@@ -16,7 +16,7 @@ async function step(name) {
 
 async function takeUntil(client, last) {
   const texts = [];
-  for (let text; (text = await client.next()) !== last; ) texts.push(text);
+  for (let text; (text = await client.next()) !== last;) texts.push(text);
   return texts;
 }
 
@@ -83,11 +83,13 @@ const scenarios = {
 
   async slowClientCatchesUpOrReconnects(t) {
     const links = [];
+    const received = [];
     const proxy = net.createServer((client) => {
       const server = net.connect(B.port, B.host);
       for (const socket of [client, server]) socket.on("error", () => socket.destroy()).unref();
       client.pipe(server).on("data", (data) => client.write(data));
       server.on("close", () => client.end());
+      server.on("data", (data) => received.push(data));
       links.push(server);
     });
     await once(proxy.listen(0, "127.0.0.1").unref(), "listening");
@@ -109,9 +111,16 @@ const scenarios = {
       slow.onclose(() => reject(new Error("the client was told not to reconnect")));
     });
     for (const link of links) link.pause();
-    await a.invoke("flood", "slow", 3000, 8000);
+    await a.invoke("flood", "slow", 200, 100_000);
     for (const link of links) link.resume();
     await reconnected;
+    // A client also reconnects if the connection breaks before the close message.
+    assert.match(
+      Buffer.concat(received)
+        .toString()
+        .match(/{"type":7.*?}/)?.[0],
+      /Reconnect":true/,
+    );
   },
 };
 

@@ -129,7 +129,8 @@ def test_outage_beyond_the_grace_fails_calls_and_gives_a_gap(service: Service) -
 
 
 def test_slow_client_catches_up_or_reconnects(service: Service) -> None:
-    incident = Incident(service, f"--Backplane:MaxClientBacklog={10 << 20}")
+    limit = f"--Backplane:MaxClientBacklog={10 << 20}"
+    incident = Incident(service, PLAIN, limit, "--WebSockets:CloseTimeout=01:00:00")
     incident.run("slowClientCatchesUpOrReconnects")
 
 
@@ -177,6 +178,12 @@ def test_application_node_keeps_its_port(service: Service, order: str) -> None:
     client = service.connect(service.run("serve", "--Call=named", f"--OwnNode={order}"))
     service.publish("all", 1)
     assert client.take() == ["0"]
+
+
+def test_backplane_can_use_the_application_node(service: Service) -> None:
+    client = service.connect(service.run("serve", "--OwnNode=before"))
+    client.call("say", "all", "hello")
+    assert client.take() == ["hello"]
 
 
 def test_crashing_job_delivers_its_messages_over_a_slow_link(service: Service) -> None:

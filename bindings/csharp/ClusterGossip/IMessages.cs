@@ -17,6 +17,13 @@ namespace ClusterGossip
         int Send(string topic, object value, string? to = null, bool anyOne = false,
             bool noSelf = false);
 
+        /// <inheritdoc cref="Node.SendByKey"/>
+        int SendByKey(string topic, string key, object value, bool noSelf = false);
+
+        /// <inheritdoc cref="Node.RequestByKeyAsync"/>
+        Task<Entry> RequestByKeyAsync(string topic, string key, object value, bool noSelf = false,
+            TimeSpan? timeout = null, CancellationToken cancellationToken = default);
+
         /// <inheritdoc cref="Node.RequestAsync"/>
         Task<Entry> RequestAsync(string topic, object value, string? to = null,
             bool noSelf = false, TimeSpan? timeout = null,
@@ -42,6 +49,10 @@ namespace ClusterGossip
 
         /// <inheritdoc cref="Node.WaitSent"/>
         Task WaitSentAsync(TimeSpan? timeout = null, CancellationToken cancellationToken = default);
+
+        /// <inheritdoc cref="Node.WaitDelivered"/>
+        Task WaitDeliveredAsync(TimeSpan? timeout = null,
+            CancellationToken cancellationToken = default);
 
         /// <inheritdoc cref="Node.WaitSendRoom"/>
         Task WaitSendRoomAsync(int size, TimeSpan? timeout = null,

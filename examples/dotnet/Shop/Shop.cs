@@ -38,7 +38,7 @@ namespace Examples
                     cache.Invalidate(item);
                 });
             app.MapGet("/quotes/{item}", async (int item, IMessages messages) =>
-                (await messages.RequestAsync("quote", item)).As<long>());
+                (await messages.RequestByKeyAsync("quote", $"{item}", item)).As<long>());
             return app;
         }
 

@@ -7,6 +7,7 @@ using ClusterGossip.SignalR;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.SignalR;
 using Microsoft.AspNetCore.SignalR.Protocol;
+using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
@@ -66,7 +67,11 @@ if (args is ["crash", ..])
 }
 
 // Without the longer timeout, SignalR might close a stuck client before the backplane does.
-app.MapHub<ChatHub>("/chat", options => options.TransportSendTimeout = TimeSpan.FromHours(1));
+app.MapHub<ChatHub>("/chat", options =>
+{
+    options.TransportSendTimeout = TimeSpan.FromHours(1);
+    app.Configuration.Bind("WebSockets", options.WebSockets);
+});
 app.MapHub<OtherHub>("/other");
 await app.StartAsync();
 Console.WriteLine(new Uri(app.Urls.Single()).Port);
