@@ -135,7 +135,7 @@ def test_slow_client_catches_up_or_reconnects(service: Service) -> None:
 
 
 def test_backlog_costs_about_a_pointer_per_message_and_client(service: Service) -> None:
-    worker = service.run("serve")
+    worker = service.run("serve", PLAIN)
     sender = service.connect(worker)
     sender.call("tellId")
     sender.call("remove", sender.take()[0], "all")

@@ -31,7 +31,12 @@ namespace ClusterGossip.Tests
 
         public void ShippedQueriesFindTheirNames()
         {
-            using IHost host = Started();
+            HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
+            builder.Services.AddClusterGossip(settings => settings.Bind = "127.0.0.1:0");
+            // One alert is about this source.
+            builder.AddClusterGossipValidatedConfiguration("config:", _ => { });
+            using IHost host = builder.Build();
+            host.Start();
             using Exporter exporter = new Exporter(host);
             string queries = string.Concat(
                 Directory.GetFiles(Path.Combine(Root, "docs/prometheus")).Select(File.ReadAllText));

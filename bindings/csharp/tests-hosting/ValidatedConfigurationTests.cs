@@ -59,16 +59,17 @@ namespace ClusterGossip.Tests
         public void OtherThreadsNeverSeeACandidate()
         {
             using IHost host = Started();
-            ConcurrentBag<string> seen = new();
+            IConfigurationProvider source = Config(host).Providers.Last();
+            ConcurrentBag<bool> seen = new();
             rule = shop =>
             {
-                Thread reader = new(() => seen.Add(Config(host)["Shop:Limit"]));
+                Thread reader = new(() => seen.Add(source.TryGet("Shop:Limit", out _)));
                 reader.Start();
                 reader.Join();
                 return shop.Limit > 0;
             };
             Share(host, "Shop:Limit", -1);
-            Check.Equal("1", seen.Distinct().Single());
+            Check.Equal(false, seen.Distinct().Single());
         }
 
         public void KeysThatAreValidOnlyTogetherApplyBesideABadKey()
