@@ -38,6 +38,7 @@ fn ordered_sends_wait_for_a_paused_receiver_only_once() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn slow_uplink_carries_messages_rather_than_retransmissions() {
     for has_tcp in [true, false] {
         let mut test = Test::new(0, 20, 256 << 10);

@@ -262,9 +262,11 @@ impl Messengers {
             let instances = (0..world.nodes.len()).filter(|n| world.nodes[*n].id == member.id());
             let has_left = member.status == MemberStatus::Left && event.conflated == 1;
             for other in instances {
-                if has_left {
+                let is_this_instance = world.nodes[other].nonce == member.life.nonce;
+                if has_left || member.status == MemberStatus::Left && is_this_instance {
                     self.ledger.on_left((node, other));
-                } else {
+                }
+                if !has_left {
                     self.ledger.separate((node, other));
                     self.history.on_separated((node, other), self.last_number);
                 }
