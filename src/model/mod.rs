@@ -46,4 +46,4 @@ pub use ring_range::RingRange;
 pub use sealing::{KEYS_MAX, KeyIds, SealMode, Sealing};
 pub use stage::JoinStage;
 pub use status::{Cause, MemberStatus, NodeState};
-pub use voters::{VOTERS_MAX, Voters, VotersVersion};
+pub use voters::{Delegation, VOTERS_MAX, Voters, VotersVersion};

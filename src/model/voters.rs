@@ -1,5 +1,7 @@
 //! The voter configuration of an election with an automatic quorum.
 
+use std::time::Duration;
+
 use crate::model::LifeId;
 
 /// Maximum size of a voter set. It bounds renewal traffic, and lets two sets fit one datagram.
@@ -48,4 +50,24 @@ impl Voters {
     pub fn contains(&self, life: LifeId) -> bool {
         self.current.contains(&life) || self.next.contains(&life)
     }
+}
+
+/// A leaving voter's irrevocable statement that it grants whatever another voter grants.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub struct Delegation {
+    /// The voter that leaves.
+    pub voter: LifeId,
+    /// In each voter set, the first of these members that the set contains casts the vote.
+    pub delegates: Vec<LifeId>,
+    /// The highest term that the voter knew.
+    pub highest_term: u64,
+    /// The member that got the voter's last grant, or the voter itself if none did.
+    pub grantee: LifeId,
+    /// The time that is left of that grant. Until it ends, only the grantee can count the vote.
+    pub grant_left: Duration,
+}
+
+impl Delegation {
+    /// A joint configuration can need one delegate for each of its sets.
+    pub const DELEGATES_MAX: usize = 2;
 }

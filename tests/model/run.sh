@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Model-checks the election, and then each mutant, in which the checker must find two leaders.
+# Model-checks the election, and then each mutant, in which the checker must find a violation.
 set -euo pipefail
 root=$(cd "$(dirname "$0")/../.." && pwd)
 tree=$root/build/model/tree

@@ -60,15 +60,6 @@ fn burst_of_writes(rate: u32) -> Scenario {
 /// The table of known failures, each with the scenario that shows it.
 fn scenario_of(failure: KnownFailure) -> Scenario {
     match failure {
-        KnownFailure::NoLeaderAfterLossAndCleanExit => {
-            three_hosts(HostDrill { leaver: Some(Role::Leader), ..FOLLOWER_LOST })
-        }
-        KnownFailure::NoLeaderAfterLossOfCrowdedHost => {
-            three_hosts(HostDrill { workers: 4, ..FOLLOWER_LOST })
-        }
-        KnownFailure::ShortJobStopsWithFirstWinner => {
-            three_hosts(HostDrill { has_job: true, ..LEADER_LOST })
-        }
         KnownFailure::WriteBacklogNeverEnds => burst_of_writes(900),
     }
 }
@@ -115,6 +106,21 @@ fn incidents_leave_the_cluster_working() {
     }
 }
 
+#[test]
+fn election_on_three_hosts_survives_the_loss_of_one() {
+    let drills = [
+        HostDrill { leaver: Some(Role::Leader), ..FOLLOWER_LOST },
+        HostDrill { workers: 4, ..FOLLOWER_LOST },
+        HostDrill { has_job: true, ..LEADER_LOST },
+        HostDrill { workers: 4, leaver: Some(Role::Follower), has_job: true, ..LEADER_LOST },
+    ];
+    for seed in seeds(1) {
+        for drill in drills {
+            assert_eq!(three_hosts(drill).run(seed), []);
+        }
+    }
+}
+
 /// Sums the verdicts of runs like those of `make sim-workloads`.
 fn soak(count: u64) -> Tally {
     let workloads = Workload::ALL.to_vec();
@@ -137,7 +143,7 @@ fn share_max(excuse: Excuse) -> f64 {
     match excuse {
         Excuse::TooFewCandidates => 0.1,
         Excuse::MostVotersVanished => 0.1,
-        Excuse::VotersVanishedAndCrashed => 0.03,
+        Excuse::VotersVanishedAndCrashed | Excuse::NoVoterRemains => 0.03,
         Excuse::SenderCrashed => 0.05,
         Excuse::SenderLeftUnheard => 0.01,
         Excuse::NoSyncedContact => 0.1,

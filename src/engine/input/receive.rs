@@ -384,6 +384,7 @@ impl Engine {
             Frame::LeaseAnswer(answer) => self.leases.on_answer(cx, life, &answer),
             Frame::VotedLease(lease) => self.leases.on_voted_lease(cx, life, &lease),
             Frame::Voters(update) => self.leases.on_voters(cx, life, &update),
+            Frame::Delegations(votes) => self.leases.on_delegations(cx, life, &votes),
             Frame::BootstrapVote(vote) => self.readiness.on_vote(cx, life, vote),
             Frame::Compressed(_)
             | Frame::Padding(_)
@@ -561,7 +562,7 @@ impl Engine {
 fn serves_flush(kind: u8) -> bool {
     use kind::{MEMBERS_REQUEST, READABLE, SALT, STATEMENT, TRANSFER_BEGIN, WITHHOLDING};
     matches!(kind, STATEMENT | TRANSFER_BEGIN | MEMBERS_REQUEST | WITHHOLDING | READABLE | SALT)
-        || kind == kind::FRAGMENT_NACK
+        || matches!(kind, kind::FRAGMENT_NACK | kind::VOTERS | kind::DELEGATIONS)
 }
 
 /// Whether an exiting process needs frames of this kind for its last messages: receivers must be

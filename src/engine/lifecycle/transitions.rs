@@ -106,12 +106,13 @@ impl Engine {
             self.transition(trigger);
             self.messaging.advance(&mut self.cx, self.lifecycle.sending());
         }
-        self.cx.timers.set(Timer::Leave, self.lifecycle.due());
+        self.cx.timers.set(Timer::Leave, self.lifecycle.due().min(self.leases.retirement_due()));
     }
 
     /// Does the work of the current state. Returns the trigger that ends it, once it is done.
     fn poll_state(&mut self) -> Option<Trigger> {
         self.republish_if_needed();
+        let has_retired = self.leases.advance_retirements(&mut self.cx);
         let (cx, messaging) = (&mut self.cx, &mut self.messaging);
         match &mut self.lifecycle {
             Lifecycle::Running | Lifecycle::Left => None,
@@ -122,7 +123,8 @@ impl Engine {
             }
             Lifecycle::Draining(drain) => {
                 let timeout = drain.has_timed_out(cx.now).then_some(Trigger::DrainTimedOut);
-                Drain::is_finished(cx, messaging).then_some(Trigger::Drained).or(timeout)
+                let is_drained = Drain::is_finished(cx, messaging) && has_retired;
+                is_drained.then_some(Trigger::Drained).or(timeout)
             }
             Lifecycle::Announcing { departure, flush } => {
                 let verdict = departure.advance(cx);
@@ -176,6 +178,7 @@ impl Engine {
     }
 
     fn start_announcing(&mut self, drain: Drain) -> Lifecycle {
+        self.leases.abandon_retirements();
         let messages_until = drain.messages_until();
         if !self.cx.is_active() {
             // A later process has taken this node's ID during the drain.

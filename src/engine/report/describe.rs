@@ -40,6 +40,9 @@ impl Engine {
 
     /// What a leaving node is waiting for, in words.
     pub fn leave_progress(&self) -> String {
+        if self.leases.is_retiring() {
+            return "no other voter has taken over its vote in an election yet".to_owned();
+        }
         self.lifecycle.describe(&self.cx, &self.messaging)
     }
 

@@ -37,7 +37,7 @@ pub use refused::Refused;
 pub use rumor::{Announcement, Batch, Claims, Group, Rumor, Segments};
 pub use stage::{BootstrapVote, Search};
 pub use statement::{DigestRow, Purpose, Statement};
-pub use voters::{VotedLease, VoterIdentity, VotersStep, VotersUpdate};
+pub use voters::{DelegatedVotes, VotedLease, VoterIdentity, VotersStep, VotersUpdate};
 pub use vouch::{SideQuery, Vouch, VouchQuery};
 
 use super::codec::{Decoded, Malformed, Put, Reader};
@@ -127,6 +127,7 @@ frames! {
     51 BOOTSTRAP_VOTE "bootstrap_vote" "An unsynced member states whether its group may bootstrap.",
     52 FRAGMENT "fragment" "A part of a frame that is too large for one datagram.",
     53 FRAGMENT_NACK "fragment_nack" "Lists the missing fragments of a frame.",
+    54 DELEGATIONS "delegations" "Names the voters that cast the votes of leaving voters.",
     63 DEATHS "deaths" "Records of members that died before the receiver joined.",
 }
 
@@ -239,6 +240,8 @@ pub enum Frame<'a> {
     Fragment(Fragment<'a>),
     /// See [`kind::FRAGMENT_NACK`].
     FragmentNack(FragmentNack),
+    /// See [`kind::DELEGATIONS`].
+    Delegations(Box<DelegatedVotes>),
     /// A frame of a later version.
     Unknown(u8),
 }
@@ -307,6 +310,7 @@ impl<'a> Frame<'a> {
             kind::BOOTSTRAP_VOTE => Frame::BootstrapVote(BootstrapVote::read(r)?),
             kind::FRAGMENT => Frame::Fragment(Fragment::read(r)?),
             kind::FRAGMENT_NACK => Frame::FragmentNack(FragmentNack::read(r)?),
+            kind::DELEGATIONS => Frame::Delegations(Box::new(DelegatedVotes::read(r)?)),
             unknown => Frame::Unknown(unknown),
         })
     }
@@ -366,6 +370,7 @@ impl<'a> Frame<'a> {
             Frame::BootstrapVote(_) => kind::BOOTSTRAP_VOTE,
             Frame::Fragment(_) => kind::FRAGMENT,
             Frame::FragmentNack(_) => kind::FRAGMENT_NACK,
+            Frame::Delegations(_) => kind::DELEGATIONS,
             Frame::Unknown(kind) => *kind,
         }
     }
@@ -440,6 +445,7 @@ impl<'a> Frame<'a> {
             Frame::BootstrapVote(vote) => vote.put(&mut out),
             Frame::Fragment(fragment) => fragment.put(&mut out),
             Frame::FragmentNack(nack) => nack.put(&mut out),
+            Frame::Delegations(votes) => votes.put(&mut out),
             Frame::Withholding => out.push(0), // flags of later versions
             Frame::Unknown(_) => {}
         }

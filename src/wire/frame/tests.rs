@@ -166,6 +166,17 @@ fn voters_frame() -> impl Strategy<Value = Frame<'static>> {
         });
         match frame {
             Frame::Lease(lease) => Frame::VotedLease(Box::new(VotedLease { lease, voters })),
+            _ if term % 2 == 0 => {
+                let delegations = vec![crate::model::Delegation {
+                    voter: LifeId(term),
+                    delegates: voters.iter().take(2).collect(),
+                    highest_term: term,
+                    grantee: LifeId(!term),
+                    grant_left: std::time::Duration::from_micros(term / 3),
+                }];
+                let name = "cron".to_owned();
+                Frame::Delegations(Box::new(DelegatedVotes { name, voters, delegations }))
+            }
             _ => {
                 let steps = [VotersStep::Query, VotersStep::Reply, VotersStep::Retire];
                 let (name, step) = ("cron".to_owned(), steps[term as usize % 3]);

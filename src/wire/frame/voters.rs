@@ -1,9 +1,10 @@
 //! The frames of elections with an automatic quorum, which carry a voter configuration.
 
 use std::net::SocketAddr;
+use std::time::Duration;
 
 use super::{COUNTER_LIMIT, Decoded, Lease, Malformed, Put, Reader};
-use crate::model::{LifeId, MemberId, VOTERS_MAX, Voters, VotersVersion};
+use crate::model::{Delegation, LifeId, MemberId, VOTERS_MAX, Voters, VotersVersion};
 
 /// Body of `VOTED_LEASE`.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -40,6 +41,17 @@ pub struct VotersUpdate {
     pub expired: u64,
     /// Who some of the other voters are.
     pub identities: Vec<VoterIdentity>,
+}
+
+/// Body of `DELEGATIONS`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct DelegatedVotes {
+    /// Name of the election.
+    pub name: String,
+    /// The sender's configuration, which is no older than that of any delegating voter.
+    pub voters: Voters,
+    /// The delegations of the sender, or of voters that have left.
+    pub delegations: Vec<Delegation>,
 }
 
 /// What a node needs to probe a voter, or to recognize its ban or its replacement.
@@ -138,6 +150,52 @@ impl VotersUpdate {
             out.extend(life.to_le_bytes());
             out.put_text(id.as_str());
             out.put_address(*address);
+        }
+    }
+}
+
+fn read_delegation(r: &mut Reader<'_>) -> Decoded<Delegation> {
+    let delegation = Delegation {
+        voter: r.life()?,
+        delegates: read_set(r)?,
+        highest_term: r.varint()?,
+        grantee: r.life()?,
+        grant_left: Duration::from_micros(r.varint()?),
+    };
+    let is_valid = delegation.delegates.len() <= Delegation::DELEGATES_MAX
+        && delegation.highest_term < COUNTER_LIMIT;
+    if is_valid { Ok(delegation) } else { Err(Malformed) }
+}
+
+impl DelegatedVotes {
+    /// Maximum number of delegations in a frame, so that it fits one datagram.
+    pub const DELEGATIONS_MAX: usize = 6;
+
+    /// Whether the frame contains this voter's delegation.
+    pub fn has_vote_of(&self, voter: LifeId) -> bool {
+        self.delegations.iter().any(|delegation| delegation.voter == voter)
+    }
+
+    pub(super) fn read(r: &mut Reader<'_>) -> Decoded<DelegatedVotes> {
+        Ok(DelegatedVotes {
+            name: r.key()?.to_owned(),
+            voters: read_voters(r)?,
+            delegations: (0..r.count(Self::DELEGATIONS_MAX)?)
+                .map(|_| read_delegation(r))
+                .collect::<Decoded<_>>()?,
+        })
+    }
+
+    pub(super) fn put(&self, out: &mut Vec<u8>) {
+        out.put_text(&self.name);
+        put_voters(&self.voters, out);
+        out.put_varint(self.delegations.len() as u64);
+        for delegation in &self.delegations {
+            out.extend(delegation.voter.to_le_bytes());
+            put_set(&delegation.delegates, out);
+            out.put_varint(delegation.highest_term);
+            out.extend(delegation.grantee.to_le_bytes());
+            out.put_varint(delegation.grant_left.as_micros() as u64);
         }
     }
 }

@@ -3,8 +3,12 @@
 //! Every message can be lost, which includes all partitions. Requests can be duplicated, and a
 //! bounded number of messages can be held back and delivered at any later time.
 //!
-//! The guarantee's exceptions are assumptions of the model: only a process that has exited counts
-//! as terminated, and a node that wins without a voter majority knows all participants.
+//! The guarantee's exceptions are assumptions of the model: only a process that has exited or is
+//! fenced counts as terminated, and a node that wins without a voter majority knows all
+//! participants.
+//!
+//! A node of an older release exits without delegating, and ignores delegations. Every node of the
+//! model can do both, so the safety check includes all mixed-version clusters.
 
 use std::time::Duration;
 
@@ -12,8 +16,9 @@ use stateright::{Model, Property};
 
 use crate::granter::Request;
 use crate::machine::{Machine, Quorum, Response, State, usable};
-use crate::model::{LifeId, Voters, VotersVersion};
+use crate::model::{Delegation, LifeId, Voters, VotersVersion};
 use crate::quorum::Evidence;
+use crate::registry::Listing;
 use crate::time::Time;
 use crate::wire::frame::LeaseVerdict;
 
@@ -25,6 +30,10 @@ pub struct Budget {
     pub changes: u8,
     pub releases: u8,
     pub exits: u8,
+    /// Exits with a delegation.
+    pub leaves: u8,
+    /// Removals from the registry.
+    pub drops: u8,
     pub delays: u8,
     pub ticks: u8,
 }
@@ -37,26 +46,34 @@ pub struct Scenario {
     pub voters: usize,
     /// The voter sets that a leader can change to, if it is their first member.
     pub targets: &'static [&'static [u64]],
+    /// The nodes that can leave with a delegation.
+    pub leavers: &'static [usize],
     /// Each node's lease, in seconds.
     pub leases: [u64; 4],
     /// Seconds by which the clock advances.
     pub tick: u64,
     /// Terms follow the clock, so that no campaign is spent on learning the highest term.
     pub has_wall_clock: bool,
+    /// Whether terms must increase. After the exit of most voters, only a wall clock ensures that.
+    pub checks_terms: bool,
     pub budget: Budget,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-enum Message {
+pub enum Message {
     Request(Request, Voters),
     Answer { round: u64, verdict: LeaseVerdict, highest: u64 },
     Voters(Voters),
     Release(u64, Voters),
+    Delegation(Delegation, Voters),
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-struct Node {
-    machine: Machine,
+pub struct Node {
+    pub machine: Machine,
+    /// Its delegation, which can reach any node at any time after its exit.
+    pub farewell: Option<Message>,
+    listing: Listing,
     /// The last round that it has released.
     released: Option<u64>,
     /// When it exited. Its work may outlive it until the lease ends.
@@ -68,12 +85,15 @@ struct Node {
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Cluster {
-    now: Time,
-    nodes: Vec<Node>,
+    pub now: Time,
+    pub nodes: Vec<Node>,
     /// Delayed messages, with their senders and receivers.
     delayed: Vec<(usize, usize, Message)>,
     last_leader: Option<usize>,
     has_failed_over: bool,
+    last_term: u64,
+    /// A new leader had no higher term than the last leader.
+    has_reused_term: bool,
     budget: Budget,
 }
 
@@ -93,13 +113,19 @@ pub enum Action {
     Reconfigure(usize, &'static [u64]),
     Release(usize),
     Exit(usize),
+    /// The node exits, and delegates to the second node, or to the third in sets without it.
+    Leave(usize, usize, Option<usize>),
+    /// The first node's delegation reaches the second.
+    Inform(usize, usize),
+    Drop(usize),
+    Relist(usize),
     /// The first node sends the second its open request, or else its last release.
     Send(usize, usize, Fate),
     DeliverDelayed(usize),
     Tick,
 }
 
-fn life(node: usize) -> LifeId {
+pub fn life(node: usize) -> LifeId {
     LifeId(node as u64)
 }
 
@@ -108,7 +134,19 @@ fn spend(budget: &mut u8) -> Option<()> {
 }
 
 impl Node {
-    fn outgoing(&self) -> Option<Message> {
+    fn is_active(&self, now: Time) -> bool {
+        self.exited.is_none() && !self.listing.is_fenced(now)
+    }
+
+    /// Stops requesting and renewing, as `voter.rs` does.
+    fn withdraw(&mut self, now: Time) {
+        match self.machine.state() {
+            State::Requesting(_) => _ = self.machine.release(now),
+            _ => self.machine.step_down(),
+        }
+    }
+
+    pub fn outgoing(&self) -> Option<Message> {
         let voters = self.machine.voters().clone();
         match self.machine.round().filter(|round| !self.machine.is_stale(&round.request)) {
             Some(round) => Some(Message::Request(round.request, voters)),
@@ -118,7 +156,7 @@ impl Node {
 
     /// Handles a message as `voter.rs` does, and returns the answer.
     fn receive(&mut self, now: Time, from: usize, message: Message) -> Option<Message> {
-        let machine = self.exited.is_none().then_some(&mut self.machine)?;
+        let machine = self.is_active(now).then_some(&mut self.machine)?;
         match message {
             Message::Request(request, voters) => {
                 machine.adopt(&voters);
@@ -136,6 +174,9 @@ impl Node {
             Message::Answer { round, verdict, highest } => {
                 machine.on_answer(life(from), round, verdict, highest);
             }
+            Message::Delegation(delegation, voters) => {
+                machine.on_delegation(now, &delegation, &voters)
+            }
             Message::Voters(voters) => _ = machine.adopt(&voters),
             Message::Release(round, voters) => {
                 machine.adopt(&voters);
@@ -147,7 +188,38 @@ impl Node {
 }
 
 impl Cluster {
-    fn send(&mut self, from: usize, to: usize, message: Message, fate: Fate) -> Option<()> {
+    /// The nodes that run and are not fenced.
+    pub fn active(&self) -> Vec<usize> {
+        (0..self.nodes.len()).filter(|n| self.nodes[*n].is_active(self.now)).collect()
+    }
+
+    fn leave(&mut self, n: usize, delegates: Vec<LifeId>) -> Option<()> {
+        let node = &mut self.nodes[n];
+        node.withdraw(self.now);
+        let delegation = node.machine.delegate(self.now, delegates);
+        node.farewell = Some(Message::Delegation(delegation, node.machine.voters().clone()));
+        node.exited = Some(self.now);
+        spend(&mut self.budget.leaves)
+    }
+
+    /// Any running node can be the delegate, because the leaver's configuration may be outdated.
+    fn leaves_of(&self, n: usize) -> Vec<Action> {
+        let voters = self.nodes[n].machine.voters();
+        let mut actions = Vec::new();
+        if self.budget.leaves == 0 || !voters.contains(life(n)) {
+            return actions;
+        }
+        let others: Vec<usize> = self.active().into_iter().filter(|other| *other != n).collect();
+        for first in &others {
+            actions.push(Action::Leave(n, *first, None));
+            let seconds =
+                others.iter().filter(|second| *second != first && !voters.next.is_empty());
+            actions.extend(seconds.map(|second| Action::Leave(n, *first, Some(*second))));
+        }
+        actions
+    }
+
+    pub fn send(&mut self, from: usize, to: usize, message: Message, fate: Fate) -> Option<()> {
         if fate == Fate::Delayed {
             self.delayed.push((from, to, message));
             return spend(&mut self.budget.delays);
@@ -161,17 +233,21 @@ impl Cluster {
 }
 
 impl Scenario {
-    fn lease(&self, node: usize) -> Duration {
+    pub fn lease(&self, node: usize) -> Duration {
         Duration::from_secs(self.leases[node])
     }
 
     /// The weakest evidence that the assumptions allow.
-    fn evidence(&self, cluster: &Cluster, at: usize) -> Evidence {
+    pub fn evidence(&self, cluster: &Cluster, at: usize) -> Evidence {
         let node = &cluster.nodes[at];
         // A node that has had voters gets no exception for bootstrapping while it is isolated.
         let is_isolated = node.has_had_voters && node.machine.voters().is_empty();
         let mut evidence = Evidence { may_bootstrap: true, ..Evidence::default() };
         for (n, other) in cluster.nodes.iter().enumerate() {
+            if other.listing.is_terminated(cluster.now) {
+                evidence.terminated.insert(life(n));
+                continue;
+            }
             // A process that exits as a follower retires, and nobody waits for it.
             let may_hold_lease = other.exited.is_none_or(|exited| {
                 *other.machine.state() != State::Follower && cluster.now < exited + self.lease(n)
@@ -187,7 +263,13 @@ impl Scenario {
         let now = cluster.now;
         if cluster.nodes[at].machine.round().is_some() {
             let evidence = self.evidence(cluster, at);
-            while cluster.nodes[at].machine.count(now, Quorum::Auto(&evidence)).is_some() {}
+            let machine = &mut cluster.nodes[at].machine;
+            while let Some(round) = machine.count(now, Quorum::Auto(&evidence)) {
+                if self.checks_terms && !round.request.is_renewal {
+                    cluster.has_reused_term |= round.request.term <= cluster.last_term;
+                    cluster.last_term = round.request.term;
+                }
+            }
         }
         let node = &mut cluster.nodes[at];
         node.machine.expire(now);
@@ -236,6 +318,25 @@ impl Scenario {
                 nodes[n].exited = Some(*now);
                 spend(&mut budget.exits)
             }
+            Action::Leave(n, first, second) => {
+                cluster.leave(n, [first].into_iter().chain(second).map(life).collect())
+            }
+            Action::Inform(from, to) => {
+                let message = nodes[from].farewell.clone()?;
+                cluster.send(from, to, message, Fate::Delivered)
+            }
+            Action::Drop(n) => {
+                nodes[n].withdraw(*now);
+                nodes[n].listing = Listing::dropped(*now, self.lease(n));
+                spend(&mut budget.drops)
+            }
+            Action::Relist(n) => {
+                let running = nodes.iter().filter(|node| node.exited.is_none());
+                let known: Vec<_> = running.map(|node| node.machine.voters().clone()).collect();
+                let lease = (0..self.nodes).map(|node| self.lease(node)).max()?;
+                nodes[n].listing = Listing::relisted(*now, lease, &mut nodes[n].machine, &known);
+                Some(())
+            }
             Action::Send(from, to, fate) => {
                 let message = nodes[from].outgoing()?;
                 cluster.send(from, to, message, fate)
@@ -266,7 +367,15 @@ impl Model for Scenario {
             let mut machine = Machine::new(life(n), 0);
             let has_had_voters = n < self.voters && machine.adopt(&voters);
             let works_until = Time::default();
-            Node { machine, released: None, exited: None, works_until, has_had_voters }
+            Node {
+                machine,
+                farewell: None,
+                listing: Listing::Listed,
+                released: None,
+                exited: None,
+                works_until,
+                has_had_voters,
+            }
         };
         vec![Cluster {
             now: Time::default(),
@@ -274,6 +383,8 @@ impl Model for Scenario {
             delayed: Vec::new(),
             last_leader: None,
             has_failed_over: false,
+            last_term: 0,
+            has_reused_term: false,
             budget: self.budget,
         }]
     }
@@ -285,7 +396,20 @@ impl Model for Scenario {
         let mut offer = |left: u8, action| actions.extend((left > 0).then_some(action));
         offer(budget.ticks, Action::Tick);
         (0..cluster.delayed.len()).for_each(|index| offer(1, Action::DeliverDelayed(index)));
-        for (n, node) in cluster.nodes.iter().enumerate().filter(|(_, n)| n.exited.is_none()) {
+        for (n, node) in cluster.nodes.iter().enumerate() {
+            if node.farewell.is_some() {
+                (0..self.candidates).for_each(|to| offer(1, Action::Inform(n, to)));
+            }
+            if matches!(node.listing, Listing::Dropped { .. }) {
+                offer(1, Action::Relist(n));
+            }
+            if !node.is_active(cluster.now) {
+                continue;
+            }
+            if self.leavers.contains(&n) {
+                cluster.leaves_of(n).into_iter().for_each(|action| offer(1, action));
+            }
+            offer(budget.drops, Action::Drop(n));
             offer(budget.exits, Action::Exit(n));
             offer(budget.releases, Action::Release(n));
             if matches!(node.machine.state(), State::Leading { .. }) {
@@ -323,6 +447,8 @@ impl Model for Scenario {
             Property::always("at most one leader", |_, cluster: &Cluster| {
                 cluster.nodes.iter().filter(|node| cluster.now < node.works_until).count() <= 1
             }),
+            Property::always("terms increase", |_, cluster: &Cluster| !cluster.has_reused_term),
+            Property::always("a promised leader can be elected", crate::progress::holds),
             Property::sometimes("the leader changes", |_, cluster: &Cluster| {
                 cluster.has_failed_over
             }),

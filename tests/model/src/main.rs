@@ -1,16 +1,20 @@
 //! Checks the election's state machine exhaustively with Stateright. Arguments name the scenarios
-//! to run; the default is all of them. Exits with status 1 if two leases can overlap.
+//! to run; the default is all of them. Exits with status 1 if a property is violated.
 
 // The included files contain items that only the engine uses.
 #![allow(dead_code)]
 
 mod cluster;
+#[path = "../../../src/engine/coordination/leases/delegation.rs"]
+mod delegation;
 #[path = "../../../src/engine/coordination/leases/granter.rs"]
 mod granter;
 #[path = "../../../src/engine/coordination/leases/machine.rs"]
 mod machine;
+mod progress;
 #[path = "../../../src/engine/coordination/leases/quorum.rs"]
 mod quorum;
+mod registry;
 #[path = "../../../src/time.rs"]
 mod time;
 #[path = "../../../src/model/voters.rs"]
@@ -18,7 +22,7 @@ mod voters;
 
 /// The plain types that the included files import from the rest of the library.
 mod model {
-    pub use crate::voters::{Voters, VotersVersion};
+    pub use crate::voters::{Delegation, Voters, VotersVersion};
 
     #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
     pub struct LifeId(pub u64);
@@ -40,19 +44,73 @@ use std::process::ExitCode;
 use cluster::{Budget, Scenario};
 use stateright::{Checker, Expectation, HasDiscoveries, Model};
 
-/// Each scenario spends its states on another part of the protocol.
-fn scenarios() -> Vec<(&'static str, Scenario)> {
-    let none = Budget::default();
-    let three = |budget| Scenario {
+/// Three voters, of which two campaign.
+fn three(budget: Budget) -> Scenario {
+    Scenario {
         nodes: 3,
         candidates: 2,
         voters: 3,
         targets: &[&[0], &[1]],
+        leavers: &[0, 1, 2],
         leases: [2, 2, 2, 2],
         tick: 2,
         has_wall_clock: false,
+        checks_terms: false,
         budget,
-    };
+    }
+}
+
+/// Voters that delegate their votes, or that the registry drops.
+fn departures() -> Vec<(&'static str, Scenario)> {
+    let base = Budget { campaigns: 2, ticks: 1, ..Budget::default() };
+    let leave = Budget { leaves: 1, ..base };
+    let pair = |budget| Scenario { voters: 2, ..three(budget) };
+    vec![
+        ("delegate", Scenario { checks_terms: true, ..three(Budget { releases: 1, ..leave }) }),
+        (
+            "delegate-during-change",
+            Scenario {
+                targets: &[&[0], &[0, 1], &[0, 2]],
+                ..three(Budget { changes: 1, ..leave })
+            },
+        ),
+        (
+            "delegate-after-change",
+            Scenario {
+                targets: &[&[0]],
+                leavers: &[2],
+                tick: 1,
+                ..three(Budget { changes: 1, renewals: 1, ticks: 2, ..leave })
+            },
+        ),
+        (
+            "delegate-twice",
+            Scenario {
+                nodes: 4,
+                voters: 4,
+                leavers: &[2, 3],
+                ..three(Budget { leaves: 2, ..base })
+            },
+        ),
+        (
+            "delegate-to-non-voter",
+            Scenario { candidates: 3, tick: 1, ..pair(Budget { renewals: 1, ticks: 2, ..leave }) },
+        ),
+        ("delegate-and-drop", three(Budget { drops: 1, ..leave })),
+        (
+            "registry",
+            Scenario {
+                nodes: 2,
+                ..pair(Budget { campaigns: 3, drops: 1, changes: 1, ticks: 3, ..base })
+            },
+        ),
+        ("registry-and-exit", three(Budget { drops: 1, exits: 1, changes: 1, ticks: 2, ..base })),
+    ]
+}
+
+/// Each scenario spends its states on another part of the protocol.
+fn scenarios() -> Vec<(&'static str, Scenario)> {
+    let none = Budget::default();
     let base = Budget { campaigns: 2, changes: 1, ticks: 1, renewals: 1, ..none };
     let any_set: &[&[u64]] = &[&[0], &[0, 1], &[0, 2], &[0, 1, 2], &[1], &[1, 0], &[1, 2], &[2]];
     vec![
@@ -104,6 +162,7 @@ fn scenarios() -> Vec<(&'static str, Scenario)> {
 fn main() -> ExitCode {
     let names: Vec<String> = std::env::args().skip(1).collect();
     let mut chosen = scenarios();
+    chosen.extend(departures());
     chosen.retain(|(name, _)| names.is_empty() || names.iter().any(|wanted| wanted == name));
     assert!(chosen.len() >= names.len(), "{names:?} contains an unknown scenario");
     for (name, scenario) in chosen {

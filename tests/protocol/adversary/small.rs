@@ -51,6 +51,11 @@ fn rare_frames() -> Coverage {
         world.run(5 * SECOND);
     }
 
+    let voter = world.start("voter", &[strict], |_| ());
+    world.stand(voter, "task", LeaderOptions::new().auto_quorum()).unwrap();
+    world.run(SECOND);
+    world.leave(voter);
+
     let mut apps = Messengers::default();
     apps.listen(&mut world, strict);
     world.run(SECOND);

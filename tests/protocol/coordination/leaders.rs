@@ -190,6 +190,23 @@ fn without_a_quorum_the_incumbent_outlasts_an_isolated_follower_in_a_higher_term
     }
 }
 
+/// The follower's claim that the leader is dead can reach the third member before the refutation.
+#[test]
+fn without_a_quorum_the_incumbent_stays_if_a_partition_heals_as_it_is_declared_dead() {
+    for seed in seeds(12) {
+        let (mut world, leader) = elected(seed, 3, options(0));
+        let follower = (leader + 1 + seed as usize % 2) % 3;
+        world.partition(&[follower]);
+        succession(seed, &mut world, leader);
+        world.heal();
+        world.cuts.one_way(follower, leader);
+        world.run(500 * MS);
+        world.heal();
+        world.run(5 * SECOND);
+        assert_eq!(the_leader(seed, &world), leader, "seed {seed}");
+    }
+}
+
 #[test]
 fn calls_that_are_shorter_than_a_lease_elect_a_leader() {
     for quorum in [2, LeaderOptions::QUORUM_AUTO] {

@@ -6,6 +6,7 @@ pub(crate) mod deliveries;
 mod handoff;
 mod heartbeat;
 mod leaders;
+mod lost_hosts;
 mod proofs;
 mod registry;
 mod roster;

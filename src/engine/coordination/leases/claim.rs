@@ -5,12 +5,13 @@
 //! stays. A then starts a term above C's, because a database may have seen C's fencing token.
 //! All times are those of the steady clock.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
 use super::field::Field;
 use super::office::{Numbers, Office};
 use crate::engine::context::Context;
+use crate::model::LifeId;
 use crate::store::leaders::{Candidate, leader_of};
 use crate::time::Time;
 
@@ -44,6 +45,8 @@ pub(super) struct Claim {
     /// Since when nobody leads.
     vacant_since: Option<Time>,
     side: Side,
+    /// Since when each other candidate has been alive without interruption.
+    alive_since: BTreeMap<LifeId, Time>,
     /// Since when this leader has seen another.
     contested_since: Option<Time>,
     /// After a pause, this node must learn of a successor before it claims again.
@@ -51,8 +54,10 @@ pub(super) struct Claim {
 }
 
 impl Claim {
-    /// Remembers the highest term, also between two candidacies.
-    pub(super) fn observe(&mut self, field: &Field) {
+    /// Remembers the highest term and the alive candidates, also between two candidacies.
+    pub(super) fn observe(&mut self, now: Time, field: &Field) {
+        let with_time = |life| (life, self.alive_since.get(&life).copied().unwrap_or(now));
+        self.alive_since = field.alive_others().map(Candidate::life).map(with_time).collect();
         let terms = field.others.iter().map(|other| other.term.max(other.rivalry.highest_term));
         self.highest = terms.fold(self.highest, u64::max);
         if leader_of(&field.others).is_some() {
@@ -80,7 +85,7 @@ impl Claim {
                 office.lose(cx, &why);
             } else if leader.is_none() && self.highest > tenure.term {
                 office.lose(cx, "another leader had a higher term, so a new term must begin");
-                return self.claim(cx, field, office, numbers);
+                return self.claim(cx, office, numbers);
             } else {
                 if office.renew_at <= now {
                     office.hold(cx, tenure.term, now);
@@ -98,19 +103,26 @@ impl Claim {
         let since = *self.vacant_since.get_or_insert(now);
         let earliest = since.max(office.quiet_until).max(self.quiet_until);
         let turn = earliest + field.delay(cx, None, |_| true);
-        if now < turn { turn } else { self.claim(cx, field, office, numbers) }
+        if now < turn {
+            return turn;
+        }
+        self.side = Side([(now, self.initial_side(now))].into());
+        self.side.note(now, field.alive());
+        self.claim(cx, office, numbers)
     }
 
-    fn claim(
-        &mut self,
-        cx: &mut Context,
-        field: &Field,
-        office: &mut Office,
-        numbers: &mut Numbers,
-    ) -> Time {
+    /// The side of a new leader, without the candidates that have only just returned.
+    ///
+    /// Suppose that A leads B, and the partitioned C declares A dead just as the partition heals.
+    /// B or C may claim before A has refuted that. They were on different sides, so neither may
+    /// count the other against A.
+    fn initial_side(&self, now: Time) -> usize {
+        1 + self.alive_since.values().filter(|since| **since + HEALING_TIME <= now).count()
+    }
+
+    fn claim(&mut self, cx: &mut Context, office: &mut Office, numbers: &mut Numbers) -> Time {
         let now = cx.clocks.steady;
         (self.vacant_since, self.contested_since) = (None, None);
-        self.side = Side([(now, field.alive())].into());
         self.highest = numbers.next_term(cx, self.highest);
         office.hold(cx, self.highest, now);
         office.renew_at

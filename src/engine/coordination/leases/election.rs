@@ -9,6 +9,7 @@ use super::field::TURN;
 use super::granter::round_time;
 use super::machine::State;
 use super::office::{Numbers, Office};
+use super::retirement::Retirement;
 use super::vote::Vote;
 use super::voter::Voter;
 use crate::engine::context::Context;
@@ -96,16 +97,18 @@ impl Election {
         // News make a step due. Other steps follow a frame, and the cached view is still valid.
         if self.next <= cx.clocks.steady {
             self.voter.refresh(cx);
-            self.claim.observe(&self.voter.field);
+            self.claim.observe(cx.clocks.steady, &self.voter.field);
         }
         let stepped = self.step_candidacy(cx, numbers);
         if let Err(error) = &stepped {
             self.end_candidacy(cx, error, false);
         }
+        let finish_at = self.vote.finish_term(cx, &mut self.voter).unwrap_or(Time::NEVER);
         self.voter.on_timeout(cx);
         self.publish_voter(cx);
         self.report_vacancy(cx);
-        self.next = self.voter.next_timeout().min(*stepped.as_ref().unwrap_or(&Time::NEVER));
+        let step_at = *stepped.as_ref().unwrap_or(&Time::NEVER);
+        self.next = self.voter.next_timeout().min(step_at).min(finish_at);
         stepped.map(drop)
     }
 
@@ -139,12 +142,12 @@ impl Election {
             Intent::Lead { .. } => {}
             Intent::Abstain(why) => {
                 office.lose(cx, why);
-                self.voter.withdraw(cx);
+                self.voter.stop_campaigning(cx);
             }
             Intent::Release => {
                 office.step_down(cx);
                 office.quiet_until = now + TURN;
-                self.voter.release(cx);
+                self.voter.resign(cx);
             }
         }
         let next = match office.options.quorum {
@@ -194,9 +197,9 @@ impl Election {
         office.close(cx, why);
         // A lease that an earlier candidacy abandoned must still run out.
         if releases && office.has_led && !office.seat.keeps_lease() {
-            self.voter.release(cx);
+            self.voter.resign(cx);
         } else {
-            self.voter.withdraw(cx);
+            self.voter.stop_campaigning(cx);
         }
         if std::mem::take(&mut self.is_entered) {
             let keeps_voting = office.seat.is_job() && !office.seat.outlasts_bans();
@@ -207,12 +210,15 @@ impl Election {
     }
 
     /// Tells the others that they need not wait for this leaving node, unless its lease still runs.
-    pub(super) fn retire(&mut self, cx: &mut Context) {
+    /// Then starts to delegate its vote.
+    pub(super) fn retire(mut self, cx: &mut Context) -> Retirement {
+        self.voter.withdraw(cx);
         let is_auto = self.former.is_some_and(|former| former.options.is_auto_quorum());
         if is_auto && *self.voter.machine.state() == State::Follower {
             self.voter.send_voters(cx, self.voter.present(), VotersStep::Retire);
             self.unpublish_voter(cx);
         }
+        Retirement::start(cx, self.voter)
     }
 
     /// Publishes that this node holds a configuration, so that nobody bootstraps without asking it.
@@ -285,15 +291,16 @@ impl Election {
     pub(super) fn check_invariants(&self) -> std::result::Result<(), &'static str> {
         let term_of = |office: &Office| office.tenure.map(|tenure| tenure.term);
         let with_quorum = self.office.as_ref().filter(|office| office.options.quorum > 0);
+        let has_resigned = self.voter.resigned_at.is_some();
         let won = match self.voter.machine.state() {
-            State::Leading { won, .. } => Some(won.term),
+            State::Leading { won, .. } if !has_resigned => Some(won.term),
             _ => None,
         };
         if self.office.as_ref().and_then(term_of).is_some() && !self.is_entered {
             Err("the leader has not published its candidacy")
         } else if with_quorum.and_then(term_of) != won {
             Err("the application and the state machine disagree about the term")
-        } else if self.voter.machine.round().is_some() && with_quorum.is_none() {
+        } else if self.voter.machine.round().is_some() && with_quorum.is_none() && !has_resigned {
             Err("a round is open without a candidacy")
         } else {
             Ok(())

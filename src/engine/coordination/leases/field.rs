@@ -62,7 +62,7 @@ impl Field {
         holders.iter().map(|holder| holder.options.lease).max().unwrap_or_default()
     }
 
-    fn alive_others(&self) -> impl Iterator<Item = &Candidate> {
+    pub(super) fn alive_others(&self) -> impl Iterator<Item = &Candidate> {
         self.others.iter().filter(|other| other.member.status == MemberStatus::Alive)
     }
 

@@ -15,9 +15,10 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use super::delegation::Delegations;
 use super::granter::{Granter, Request};
 use super::quorum::Evidence;
-use crate::model::{LifeId, Voters, VotersVersion};
+use crate::model::{Delegation, LifeId, Voters, VotersVersion};
 use crate::time::Time;
 use crate::wire::frame::LeaseVerdict;
 
@@ -73,6 +74,7 @@ pub(super) struct Machine {
     me: LifeId,
     state: State,
     voters: Voters,
+    delegations: Delegations,
     last_round: u64,
     pub granter: Granter,
 }
@@ -80,8 +82,14 @@ pub(super) struct Machine {
 impl Machine {
     /// A follower whose rounds have numbers above `last_round`.
     pub(super) fn new(me: LifeId, last_round: u64) -> Machine {
-        let granter = Granter::default();
-        Machine { me, state: State::Follower, voters: Voters::default(), last_round, granter }
+        Machine {
+            me,
+            state: State::Follower,
+            voters: Voters::default(),
+            delegations: Delegations::default(),
+            last_round,
+            granter: Granter::default(),
+        }
     }
 
     pub(super) fn state(&self) -> &State {
@@ -90,6 +98,10 @@ impl Machine {
 
     pub(super) fn voters(&self) -> &Voters {
         &self.voters
+    }
+
+    pub(super) fn delegations(&self) -> &Delegations {
+        &self.delegations
     }
 
     pub(super) fn last_round(&self) -> u64 {
@@ -171,6 +183,22 @@ impl Machine {
         }
     }
 
+    /// Whether a round has a majority of a set's votes.
+    pub(super) fn has_majority(&self, round: &Round, set: &[LifeId]) -> bool {
+        let grants = |life| round.granted.contains(&life);
+        self.delegations.has_majority(set, &round.request, round.sent, grants)
+    }
+
+    /// Whether the present members could elect this node with an automatic quorum.
+    pub(super) fn could_win(
+        &self,
+        evidence: &Evidence,
+        is_present: impl Fn(LifeId) -> bool,
+    ) -> bool {
+        let has_majority = |set: &[LifeId]| self.delegations.could_have_majority(set, &is_present);
+        evidence.is_quorum(&self.voters, false, &is_present, has_majority)
+    }
+
     /// Takes the lease if the open round has a quorum, and returns that round. A reconfiguration
     /// then continues with a new round.
     pub(super) fn count(&mut self, now: Time, quorum: Quorum<'_>) -> Option<Round> {
@@ -180,7 +208,9 @@ impl Machine {
         let has_quorum = match quorum {
             Quorum::Fixed(size) => round.granted.len() >= size,
             Quorum::Auto(evidence) => {
-                evidence.is_quorum(&self.voters, won.is_renewal, |l| round.granted.contains(&l))
+                let grants = |life| round.granted.contains(&life);
+                let has_majority = |set: &[LifeId]| self.has_majority(round, set);
+                evidence.is_quorum(&self.voters, won.is_renewal, grants, has_majority)
             }
         };
         if !has_quorum || self.is_stale(&won) || round.sent + won.lease / 2 <= now {
@@ -249,6 +279,29 @@ impl Machine {
             }
         }
         is_newer
+    }
+
+    /// Gives this node's vote away, once. It never requests or grants a lease again.
+    pub(super) fn delegate(&mut self, now: Time, delegates: Vec<LifeId>) -> Delegation {
+        debug_assert!(
+            matches!(self.state, State::Follower | State::Deposed { .. }),
+            "a node stops campaigning before it delegates"
+        );
+        let grantee = self.granter.holder().unwrap_or(self.me);
+        let grant_left = self.granter.free_at().since(now);
+        let highest_term = self.granter.highest();
+        self.granter.abstain_until(Time::NEVER);
+        Delegation { voter: self.me, delegates, highest_term, grantee, grant_left }
+    }
+
+    /// Learns of a delegation from a member with the configuration `voters`. The voter would have
+    /// rejected an older configuration, so this node must not count its vote under one.
+    pub(super) fn on_delegation(&mut self, now: Time, delegation: &Delegation, voters: &Voters) {
+        self.adopt(voters);
+        if delegation.voter != self.me {
+            self.granter.note_term(delegation.highest_term, delegation.grantee);
+            self.delegations.insert(now, delegation.clone(), &self.voters);
+        }
     }
 
     /// Responds to a request whose configuration was passed to [`Machine::adopt`]. There is no

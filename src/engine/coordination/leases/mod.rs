@@ -11,12 +11,15 @@
 //! | [`voter`] | Sends and handles frames |
 //! | [`peers`] | Which participants have terminated |
 //! | [`fence`] | Keeps a node out that the registry has dropped |
-//! | [`selection`] | The leader's choice of voters |
-//! | [`machine`], [`granter`], [`quorum`] | The safety rules, which are model-checked |
+//! | [`selection`], [`placement`] | The leader's choice of voters |
+//! | [`retirement`] | A leaving voter's choice of a delegate |
+//! | [`machine`], [`granter`], [`quorum`], [`delegation`] | The model-checked safety rules |
 //!
-//! Uses the frames `LEASE`, `LEASE_ANSWER`, `VOTED_LEASE` and `VOTERS`, and the timer `Leases`.
+//! Uses the frames `LEASE`, `LEASE_ANSWER`, `VOTED_LEASE`, `VOTERS` and `DELEGATIONS`, and the
+//! timer `Leases`.
 
 mod claim;
+mod delegation;
 mod election;
 mod fence;
 mod field;
@@ -24,7 +27,9 @@ mod granter;
 mod machine;
 mod office;
 mod peers;
+mod placement;
 mod quorum;
+mod retirement;
 mod selection;
 mod vote;
 mod voter;
@@ -39,14 +44,15 @@ use crate::engine::context::Context;
 use crate::engine::timers::Timer;
 use crate::error::{Error, Result, Status, shown};
 use crate::model::keys::check_election;
-use crate::model::{LeaderOptions, LifeId, NodeState, Voters};
+use crate::model::{Delegation, LeaderOptions, LifeId, NodeState, Voters};
 use crate::store::leaders::Seat;
 use crate::store::news::News;
 use crate::time::Time;
-use crate::wire::frame::{Lease, LeaseAnswer, VotedLease, VotersUpdate};
+use crate::wire::frame::{DelegatedVotes, Lease, LeaseAnswer, VotedLease, VotersUpdate};
 use election::Election;
 use field::{LEASES, is_plausible};
 use office::{Numbers, Office};
+use retirement::Retirement;
 
 /// Maximum number of names under which a node stands. Each costs packets of its own, and owners
 /// suit many keys better.
@@ -60,6 +66,8 @@ const ELECTIONS_MAX: usize = 4 * NAMES_MAX;
 #[derive(Debug, Default)]
 pub(crate) struct Leases {
     all: BTreeMap<String, Election>,
+    /// The elections in which this leaving node has yet to delegate its vote.
+    retiring: BTreeMap<String, Retirement>,
     numbers: Numbers,
     /// The highest round of any forgotten election. Round numbers must never repeat.
     last_round: u64,
@@ -83,7 +91,7 @@ fn check_options(cx: &Context, options: LeaderOptions) -> Result<()> {
 impl Leases {
     /// Whether this node has ever campaigned.
     pub(crate) fn is_active(&self) -> bool {
-        !self.all.is_empty()
+        !self.all.is_empty() || self.is_retiring()
     }
 
     fn offices(&self) -> impl Iterator<Item = &Office> {
@@ -180,6 +188,8 @@ impl Leases {
             && election.office.as_ref().is_some_and(|office| office.seat.id == seat.id)
         {
             election.end_candidacy(cx, why, true);
+            // Only a candidacy can fail.
+            let _ = election.step(cx, &mut self.numbers);
             self.schedule(cx);
         }
     }
@@ -189,11 +199,32 @@ impl Leases {
     pub(crate) fn on_leave(&mut self, cx: &mut Context) {
         let why = Error::new(Status::Left, "this node is leaving the cluster");
         let releases = !cx.store.is_frozen();
-        for mut election in std::mem::take(&mut self.all).into_values() {
+        for (name, mut election) in std::mem::take(&mut self.all) {
             election.voter.refresh(cx);
             election.end_candidacy(cx, &why, releases);
-            election.retire(cx);
+            self.retiring.insert(name, election.retire(cx));
         }
+    }
+
+    /// Whether this leaving node has yet to delegate a vote.
+    pub(crate) fn is_retiring(&self) -> bool {
+        !self.retiring.is_empty()
+    }
+
+    /// Continues to delegate this leaving node's votes. Returns whether that has ended.
+    pub(crate) fn advance_retirements(&mut self, cx: &mut Context) -> bool {
+        self.retiring.retain(|_, retirement| !retirement.advance(cx));
+        !self.is_retiring()
+    }
+
+    /// When [`Leases::advance_retirements`] is due.
+    pub(crate) fn retirement_due(&self) -> Time {
+        self.retiring.values().map(Retirement::due).min().unwrap_or(Time::NEVER)
+    }
+
+    /// Gives up on the votes that are not delegated yet, because this node announces its departure.
+    pub(crate) fn abandon_retirements(&mut self) {
+        self.retiring.clear();
     }
 
     /// Plans a step of all elections if the news may concern them.
@@ -270,8 +301,33 @@ impl Leases {
 
     /// Handles `VOTERS`.
     pub(crate) fn on_voters(&mut self, cx: &mut Context, from: LifeId, update: &VotersUpdate) {
-        if is_plausible(cx, update.voters.version.term) {
+        if !is_plausible(cx, update.voters.version.term) {
+            return;
+        }
+        if let Some(retirement) = self.retiring.get_mut(&update.name) {
+            retirement.on_voters(cx, from, update);
+        } else {
             self.handle(cx, from, &update.name, |cx, one| one.voter.on_voters(cx, from, update));
+        }
+    }
+
+    /// Handles `DELEGATIONS`.
+    pub(crate) fn on_delegations(
+        &mut self,
+        cx: &mut Context,
+        from: LifeId,
+        frame: &DelegatedVotes,
+    ) {
+        let is_valid = |delegation: &Delegation| {
+            is_plausible(cx, delegation.highest_term) && delegation.grant_left <= *LEASES.end()
+        };
+        if !is_plausible(cx, frame.voters.version.term) || !frame.delegations.iter().all(is_valid) {
+            return;
+        }
+        if let Some(retirement) = self.retiring.get_mut(&frame.name) {
+            retirement.on_delegations(cx, from, frame);
+        } else {
+            self.handle(cx, from, &frame.name, |cx, one| one.voter.on_delegations(cx, from, frame));
         }
     }
 
@@ -284,6 +340,7 @@ impl Leases {
 
     /// Handles the result of a TCP probe.
     pub(crate) fn on_connected(&mut self, cx: &Context, to: SocketAddr, reached: Reached) {
+        self.retiring.values_mut().for_each(|one| one.on_connected(cx.now, to, reached));
         if reached == Reached::Refused && cx.settings.tcp_probes {
             self.all.values_mut().for_each(|one| one.voter.peers.on_refused(cx, to));
         }

@@ -24,7 +24,8 @@ pub(super) struct Evidence {
 }
 
 impl Evidence {
-    /// Whether the members that satisfy `grants` can give this node the lease.
+    /// Whether the members that satisfy `grants` can give this node the lease. `has_majority`
+    /// tells whether they hold a majority of a set, including delegated votes.
     ///
     /// A majority of each set always can. So can all of its remaining voters, because scaling from
     /// A, B and C down to A must not stop the job. But A cannot tell whether B and C handed over to
@@ -35,13 +36,14 @@ impl Evidence {
         voters: &Voters,
         is_renewal: bool,
         grants: impl Fn(LifeId) -> bool,
+        has_majority: impl Fn(&[LifeId]) -> bool,
     ) -> bool {
-        if has_majorities(voters, &grants) {
+        if has_majorities(voters, &has_majority) {
             return true;
         }
         let is_accounted_for = |life: &LifeId| grants(*life) || self.terminated.contains(life);
         let has_remaining_voters =
-            voters.sets().all(|set| is_majority(set, &grants) || set.iter().all(is_accounted_for));
+            voters.sets().all(|set| has_majority(set) || set.iter().all(is_accounted_for));
         let is_unanimous = self.participants.iter().all(|life| grants(*life));
         has_remaining_voters
             && (is_renewal || is_unanimous)
@@ -49,7 +51,7 @@ impl Evidence {
     }
 }
 
-/// Whether there is a configuration, and a majority of each of its sets satisfies `grants`.
-pub(super) fn has_majorities(voters: &Voters, grants: impl Fn(LifeId) -> bool) -> bool {
-    !voters.is_empty() && voters.sets().all(|set| is_majority(set, &grants))
+/// Whether there is a configuration, and each of its sets satisfies `has_majority`.
+pub(super) fn has_majorities(voters: &Voters, has_majority: impl Fn(&[LifeId]) -> bool) -> bool {
+    !voters.is_empty() && voters.sets().all(has_majority)
 }

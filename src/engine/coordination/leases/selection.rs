@@ -4,34 +4,32 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::peers::Peers;
+use super::placement::{Nominee, REDUNDANCY, balance, shortlist};
 use super::quorum::is_majority;
 use crate::engine::context::Context;
-use crate::model::{LifeId, VOTERS_MAX, Voters, VotersVersion};
+use crate::model::{LifeId, Voters, VotersVersion};
 use crate::time::Time;
 
-/// Former candidates fill a voter set up to this size, the smallest that survives the loss of any
-/// one voter. Nodes that campaign only while a job is due would otherwise leave a single voter.
-const VOTERS_MIN: usize = 3;
-
-/// The voters that this node wants besides itself: the oldest candidates, from each host in turn.
-fn preferred(cx: &Context, peers: &Peers, voters: &Voters) -> Vec<LifeId> {
+/// The best voters in order, starting with this node.
+fn nominate<'a>(cx: &'a Context, peers: &Peers, voters: &Voters) -> Vec<Nominee<'a>> {
     let mut eligible: Vec<_> = peers
         .iter()
         .filter(|(life, peer)| peer.participates() && (peer.is_alive() || voters.contains(*life)))
-        .filter_map(|(life, peer)| Some((!peer.is_candidate, &cx.members.claim(life)?.contact)))
+        .filter_map(|(life, peer)| Some((&cx.members.claim(life)?.contact, peer.is_candidate)))
         .collect();
-    eligible.sort_by_key(|(is_former, contact)| (*is_former, contact.life.rank()));
-    let candidates = 1 + eligible.iter().filter(|(is_former, _)| !is_former).count();
-    let mut per_host = BTreeMap::from([(cx.members.local().claim.address.ip(), 1)]);
-    let mut ranked = Vec::new();
-    for (is_former, contact) in eligible {
-        let on_host = per_host.entry(contact.address.ip()).or_insert(0);
-        *on_host += 1;
-        ranked.push((is_former, *on_host, contact.life.rank()));
-    }
-    ranked.sort_unstable();
-    ranked.truncate(candidates.clamp(VOTERS_MIN, VOTERS_MAX) - 1);
-    ranked.into_iter().map(|(_, _, (_, life))| life).collect()
+    eligible.sort_by_key(|(contact, _)| contact.life.rank());
+    let mut nominees = vec![Nominee::new(&cx.members.local().claim.contact, true)];
+    nominees.extend(
+        eligible.into_iter().map(|(contact, is_candidate)| Nominee::new(contact, is_candidate)),
+    );
+    shortlist(nominees)
+}
+
+/// The times between two renewals, and between two queries to a member that has not replied.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Intervals {
+    pub renewal: Duration,
+    pub query: Duration,
 }
 
 /// What the leader knows about its exchanges with one participant.
@@ -39,9 +37,12 @@ fn preferred(cx: &Context, peers: &Peers, voters: &Voters) -> Vec<LifeId> {
 struct Progress {
     /// The configuration that it has confirmed.
     confirmed: VotersVersion,
+    /// When it last answered a request or a query.
     answered_at: Option<Time>,
+    /// When it last replied to a query.
+    replied_at: Option<Time>,
     /// The configuration that it was last sent, and when.
-    queried: (VotersVersion, Time),
+    queried: Option<(VotersVersion, Time)>,
 }
 
 /// What the leader does next about its configuration.
@@ -49,7 +50,7 @@ struct Progress {
 pub(super) enum Plan {
     /// Change to this voter set.
     Reconfigure(Vec<LifeId>),
-    /// Send the configuration to these non-voters.
+    /// Send the configuration to these members.
     Query(Vec<LifeId>),
 }
 
@@ -59,14 +60,30 @@ pub(super) struct Selection {
     progress: BTreeMap<LifeId, Progress>,
     /// The last term that this node has led, and its start. Nobody owed it an answer before then.
     term_start: (u64, Time),
+    /// The members that the planned change removes, and since when it is planned.
+    removal: Option<(Vec<LifeId>, Time)>,
+    /// A reply could still change the voters.
+    awaits_replies: bool,
 }
 
 impl Selection {
-    /// Notes an answer, and the configuration that it confirms, if any.
-    pub(super) fn on_answer(&mut self, now: Time, from: LifeId, version: VotersVersion) {
+    /// Notes an answer to a request.
+    pub(super) fn on_answer(&mut self, now: Time, from: LifeId) {
+        self.progress.entry(from).or_default().answered_at = Some(now);
+    }
+
+    /// Notes a reply to a query, and the configuration that it confirms.
+    pub(super) fn on_reply(&mut self, now: Time, from: LifeId, version: VotersVersion) {
         let progress = self.progress.entry(from).or_default();
         progress.answered_at = Some(now);
+        progress.replied_at = Some(now);
         progress.confirmed = progress.confirmed.max(version);
+    }
+
+    /// Until when a resigned leader waits for missing replies. It counts from the start of the
+    /// term, so that a silent member does not delay the handover after a long term.
+    pub(super) fn awaits_replies_until(&self, interval: Duration) -> Option<Time> {
+        self.awaits_replies.then(|| self.term_start.1 + interval)
     }
 
     pub(super) fn forget_departed(&mut self, peers: &Peers) {
@@ -76,17 +93,46 @@ impl Selection {
     /// Drops voters that have missed two renewals, if enough others remain. Suppose that A is
     /// partitioned, and a rollout adds D to A, B and C. If A stayed until it is declared dead, and
     /// leader B left before then, C and D would have no majority.
-    fn drop_silent(&self, others: &mut Vec<LifeId>, now: Time, interval: Duration) {
-        let is_heard = |life: &LifeId| {
-            let answered_at = self.progress.get(life).and_then(|of| of.answered_at);
-            now < answered_at.unwrap_or_default().max(self.term_start.1) + interval * 3
+    fn drop_silent(&self, cx: &Context, nominees: &mut Vec<Nominee<'_>>, interval: Duration) {
+        let is_heard = |nominee: &Nominee<'_>| {
+            let answered_at = self.progress.get(&nominee.life).and_then(|of| of.answered_at);
+            let silent_since = answered_at.unwrap_or_default().max(self.term_start.1);
+            nominee.life == cx.me() || cx.clocks.steady < silent_since + interval * 3
         };
-        if 1 + others.iter().filter(|life| is_heard(life)).count() >= VOTERS_MIN {
-            others.retain(is_heard);
+        if nominees.iter().filter(|nominee| is_heard(nominee)).count() >= REDUNDANCY {
+            nominees.retain(is_heard);
         }
     }
 
-    /// Plans the leader's next step. `interval` is the time between two renewals.
+    fn responds(&self, cx: &Context, life: LifeId, interval: Duration) -> bool {
+        let answered_at = self.progress.get(&life).and_then(|of| of.answered_at);
+        life == cx.me() || answered_at.is_some_and(|at| cx.clocks.steady < at + interval)
+    }
+
+    /// Notes which voters a change to `set` removes, and returns the members of `set` that have not
+    /// replied since that removal was planned.
+    ///
+    /// Earlier answers do not count. Suppose that A leads, the host of B and C is lost, and D and E
+    /// leave. B and C answered a moment ago, but a change to A, B and C could never finish.
+    fn plan_removal(&mut self, cx: &Context, voters: &Voters, set: &[LifeId]) -> Vec<LifeId> {
+        let removed: Vec<LifeId> = voters.iter().filter(|life| !set.contains(life)).collect();
+        self.removal.take_if(|(planned, _)| *planned != removed);
+        if removed.is_empty() {
+            return Vec::new();
+        }
+        let (_, since) = self.removal.get_or_insert((removed, cx.clocks.steady));
+        let mut unconfirmed = Vec::new();
+        for life in set.iter().filter(|life| **life != cx.me()) {
+            let progress = self.progress.entry(*life).or_default();
+            if progress.replied_at < Some(*since) {
+                progress.queried.take_if(|(_, at)| *at < *since);
+                unconfirmed.push(*life);
+            }
+        }
+        unconfirmed
+    }
+
+    /// Plans the leader's next step.
     ///
     /// A member becomes a voter only after it has answered, and a change begins only if a majority
     /// of the new set answers, because the leader needs that majority to keep its lease.
@@ -95,33 +141,52 @@ impl Selection {
         cx: &Context,
         peers: &Peers,
         voters: &Voters,
-        interval: Duration,
+        intervals: Intervals,
     ) -> Plan {
         let now = cx.clocks.steady;
         if self.term_start.0 != voters.version.term {
             self.term_start = (voters.version.term, now);
+            self.removal = None;
         }
-        let is_recent = |of: &Progress| of.answered_at.is_some_and(|at| now < at + interval);
-        let responds = |life| life == cx.me() || self.progress.get(&life).is_some_and(is_recent);
-        let preferred = preferred(cx, peers, voters);
-        let mut set = preferred.clone();
-        set.retain(|life| voters.contains(*life) || responds(*life));
-        self.drop_silent(&mut set, now, interval);
-        set.sort_unstable();
-        set.insert(0, cx.me());
-        if set != voters.current && is_majority(&set, responds) {
+        let mut nominees = nominate(cx, peers, voters);
+        let mut awaited = balance(nominees.clone());
+        awaited.retain(|life| !voters.contains(*life));
+        nominees.retain(|nominee| {
+            voters.contains(nominee.life) || self.responds(cx, nominee.life, intervals.renewal)
+        });
+        self.drop_silent(cx, &mut nominees, intervals.renewal);
+        let mut set = balance(nominees);
+        debug_assert_eq!(set[0], cx.me(), "the leader is the first voter");
+        set[1..].sort_unstable();
+        let unconfirmed = self.plan_removal(cx, voters, &set);
+        let supports =
+            |life| self.responds(cx, life, intervals.renewal) && !unconfirmed.contains(&life);
+        if set != voters.current && is_majority(&set, supports) {
             return Plan::Reconfigure(set);
         }
+        awaited.extend(unconfirmed);
+        self.awaits_replies = !awaited.is_empty() || self.expects_voter_entry(peers);
         let mut queries = Vec::new();
-        for (life, _) in peers.iter().filter(|(l, p)| p.participates() && !voters.contains(*l)) {
+        for (life, _) in peers.iter().filter(|(_, peer)| peer.participates()) {
             let progress = self.progress.entry(life).or_default();
-            let is_needed = progress.confirmed < voters.version || preferred.contains(&life);
-            let (version, at) = progress.queried;
-            if is_needed && (version != voters.version || at + interval <= now) {
-                progress.queried = (voters.version, now);
+            let is_behind = !voters.contains(life) && progress.confirmed < voters.version;
+            let is_due = progress.queried.is_none_or(|(version, at)| {
+                version != voters.version || at + intervals.query <= now
+            });
+            if is_due && (is_behind || awaited.contains(&life)) {
+                progress.queried = Some((voters.version, now));
                 queries.push(life);
             }
         }
         Plan::Query(queries)
+    }
+
+    /// Whether a member that was queried in this term has no election entry. The loser of a
+    /// try-acquire can end its candidacy just before it publishes that it holds the configuration.
+    fn expects_voter_entry(&self, peers: &Peers) -> bool {
+        peers.iter().filter(|(_, peer)| peer.is_alive() && !peer.participates()).any(|(life, _)| {
+            let queried = self.progress.get(&life).and_then(|of| of.queried);
+            queried.is_some_and(|(version, _)| version.term == self.term_start.0)
+        })
     }
 }

@@ -11,7 +11,7 @@ use super::granter::round_time;
 use super::machine::{Quorum, Round, State};
 use super::office::{Numbers, Office};
 use super::quorum::{Evidence, has_majorities};
-use super::selection::Plan;
+use super::selection::{Intervals, Plan};
 use super::voter::Voter;
 use crate::engine::context::Context;
 use crate::engine::effects::Effect;
@@ -40,6 +40,11 @@ pub(super) struct Vote {
     query_at: Time,
     /// Until when this node searches for the replacements of terminated voters.
     search_until: Time,
+}
+
+/// Time between two transmissions within a round that lasts `interval`.
+fn retransmit_time(interval: Duration) -> Duration {
+    (interval / TRIES).max(TURN)
 }
 
 /// The number of grants that a round needs with a fixed quorum.
@@ -93,6 +98,9 @@ impl Vote {
         numbers: &mut Numbers,
     ) -> Time {
         debug_assert!(office.options.quorum > 0, "only an election with a quorum has rounds");
+        if let Some(next) = self.finish_term(cx, voter) {
+            return next;
+        }
         let now = cx.clocks.steady;
         let interval = round_time(office.options.lease);
         self.count(cx, voter, office);
@@ -129,19 +137,50 @@ impl Vote {
         times.into_iter().flatten().fold(self.next_round(cx, voter, office), Time::min)
     }
 
-    /// Counts the open round, and shows the application the result.
-    fn count(&mut self, cx: &mut Context, voter: &mut Voter, office: &mut Office) {
+    /// Lets a leader that has resigned finish changing the voters, and then releases its lease.
+    /// Returns the time of the next step until then.
+    ///
+    /// A job that returns at once would otherwise leave its first winner as the only voter.
+    pub(super) fn finish_term(&mut self, cx: &mut Context, voter: &mut Voter) -> Option<Time> {
+        let now = cx.clocks.steady;
+        let options = voter.requested;
+        let deadline = voter.resigned_at? + options.lease;
+        let interval = round_time(options.lease);
+        if voter.is_excluded(cx) {
+            voter.machine.step_down();
+        }
+        self.count_rounds(cx, voter, options);
+        while now < deadline && self.reconfigure(cx, voter, options) {
+            self.count_rounds(cx, voter, options);
+        }
+        let until = match voter.machine.state() {
+            State::Leading { round: Some(round), .. } => Some(round.sent + interval),
+            State::Leading { round: None, .. } => voter.selection.awaits_replies_until(interval),
+            _ => None,
+        };
+        let Some(until) = until.filter(|until| now < *until) else {
+            voter.release(cx);
+            return None;
+        };
+        self.transmit(cx, voter, interval);
+        Some(until.min(now + retransmit_time(interval)))
+    }
+
+    /// Counts the open round, and each round that follows from it.
+    fn count_rounds(&mut self, cx: &mut Context, voter: &mut Voter, options: LeaderOptions) {
         let now = cx.clocks.steady;
         voter.machine.expire(now);
         while let Some(round) = voter.machine.round() {
-            let evidence = office.options.is_auto_quorum().then(|| self.evidence(cx, voter));
+            let evidence = options.is_auto_quorum().then(|| self.evidence(cx, voter));
             let quorum = match &evidence {
                 Some(evidence) => Quorum::Auto(evidence),
-                None => Quorum::Fixed(grants_needed(voter, round, office.options.quorum)),
+                None => Quorum::Fixed(grants_needed(voter, round, options.quorum)),
             };
             let is_recovery = evidence.is_some()
                 && !round.request.is_renewal
-                && !has_majorities(voter.machine.voters(), |life| round.granted.contains(&life));
+                && !has_majorities(voter.machine.voters(), |set| {
+                    voter.machine.has_majority(round, set)
+                });
             let Some(Round { request, granted, .. }) = voter.machine.count(now, quorum) else {
                 break;
             };
@@ -152,6 +191,12 @@ impl Vote {
             });
             self.transmit(cx, voter, round_time(request.lease));
         }
+    }
+
+    /// Counts the open round, and shows the application the result.
+    fn count(&mut self, cx: &mut Context, voter: &mut Voter, office: &mut Office) {
+        let now = cx.clocks.steady;
+        self.count_rounds(cx, voter, office.options);
         match (voter.machine.state(), office.tenure) {
             (State::Leading { won, since, .. }, _) => office.hold(cx, won.term, *since),
             (_, Some(tenure)) if now < tenure.until => {
@@ -169,7 +214,7 @@ impl Vote {
             voter.log(cx, || format!("starting round {}, term {}", request.round, request.term));
         }
         if is_new || self.retransmit.1 <= cx.clocks.steady {
-            self.retransmit = (request.round, cx.clocks.steady + (interval / TRIES).max(TURN));
+            self.retransmit = (request.round, cx.clocks.steady + retransmit_time(interval));
             voter.send_request(cx);
         }
     }
@@ -181,7 +226,9 @@ impl Vote {
             return false;
         }
         let interval = round_time(options.lease);
-        match voter.selection.plan(cx, &voter.peers, voter.machine.voters(), interval) {
+        let query = if voter.resigned_at.is_some() { retransmit_time(interval) } else { interval };
+        let intervals = Intervals { renewal: interval, query };
+        match voter.selection.plan(cx, &voter.peers, voter.machine.voters(), intervals) {
             Plan::Query(members) => {
                 voter.send_voters(cx, members, VotersStep::Query);
                 false
@@ -216,8 +263,7 @@ impl Vote {
             return None;
         }
         let is_present = |life| life == cx.me() || voter.peers.is_present(life);
-        let has_quorum = has_majorities(voters, is_present)
-            || self.evidence(cx, voter).is_quorum(voters, false, is_present);
+        let has_quorum = voter.machine.could_win(&self.evidence(cx, voter), is_present);
         if has_quorum && !is_behind(voter) {
             self.electable_since.get_or_insert(now);
             return None;
@@ -258,7 +304,12 @@ impl Vote {
             {
                 return cx.clocks.steady;
             }
-            State::Requesting(_) | State::Deposed { .. } => return Time::NEVER,
+            // A round that can win without the delegated vote gets a turn to do so.
+            State::Requesting(Round { request, sent, .. }) => {
+                let usable_at = machine.delegations().next_usable(request, *sent);
+                return usable_at.map_or(Time::NEVER, |at| at.max(*sent + TURN));
+            }
+            State::Deposed { .. } => return Time::NEVER,
         }
         let earliest = match options.is_auto_quorum() {
             true => self.electable_since,

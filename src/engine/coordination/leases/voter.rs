@@ -12,10 +12,10 @@ use super::selection::Selection;
 use crate::engine::context::Context;
 use crate::error::shown;
 use crate::model::event::Level;
-use crate::model::{LeaderOptions, LifeId, Voters, VotersVersion};
+use crate::model::{Delegation, LeaderOptions, LifeId, NodeState, Voters};
 use crate::time::Time;
 use crate::wire::frame::{
-    Frame, Lease, LeaseAnswer, LeaseStep, VotedLease, VotersStep, VotersUpdate,
+    DelegatedVotes, Frame, Lease, LeaseAnswer, LeaseStep, VotedLease, VotersStep, VotersUpdate,
 };
 
 /// This node's state in one election that outlives its candidacies.
@@ -27,7 +27,9 @@ pub(super) struct Voter {
     pub selection: Selection,
     fence: Fence,
     /// The options of this node's last request. A release must repeat them.
-    requested: LeaderOptions,
+    pub requested: LeaderOptions,
+    /// Since when this node has kept a lease only to finish changing the voters.
+    pub resigned_at: Option<Time>,
     /// The last candidate that has released a round, and that round.
     last_release: Option<(LifeId, u64)>,
 }
@@ -54,6 +56,7 @@ impl Voter {
             selection: Selection::default(),
             fence: Fence::new(cx),
             requested: LeaderOptions::new(),
+            resigned_at: None,
             last_release: None,
         }
     }
@@ -75,6 +78,11 @@ impl Voter {
     /// Why the registry keeps this node from leading and granting, if it does.
     pub(super) fn fenced(&self, cx: &Context) -> Option<&'static str> {
         self.fence.reason(cx, &self.peers)
+    }
+
+    /// Whether the others may count this running node as terminated.
+    pub(super) fn is_excluded(&self, cx: &Context) -> bool {
+        cx.store.state() == NodeState::Banned || self.fenced(cx).is_some()
     }
 
     /// The current and former candidates that are present.
@@ -118,8 +126,27 @@ impl Voter {
 
     /// Gives up all grants. No work may rely on the lease.
     pub(super) fn release(&mut self, cx: &mut Context) {
+        self.resigned_at = None;
         if let Some(round) = self.machine.release(cx.clocks.steady) {
             send(cx, self.present(), &self.lease_frame(LeaseStep::Release, round, 0));
+        }
+    }
+
+    /// Ends a term whose work has stopped. With an automatic quorum, `Vote::finish_term` releases
+    /// the lease.
+    pub(super) fn resign(&mut self, cx: &mut Context) {
+        if self.requested.is_auto_quorum() && matches!(self.machine.state(), State::Leading { .. })
+        {
+            self.resigned_at.get_or_insert(cx.clocks.steady);
+        } else {
+            self.release(cx);
+        }
+    }
+
+    /// Like [`Voter::withdraw`], but lets a resigned leader finish its term.
+    pub(super) fn stop_campaigning(&mut self, cx: &mut Context) {
+        if self.resigned_at.is_none() {
+            self.withdraw(cx);
         }
     }
 
@@ -127,6 +154,7 @@ impl Voter {
     pub(super) fn withdraw(&mut self, cx: &mut Context) {
         match self.machine.state() {
             State::Requesting(_) => self.release(cx),
+            _ if self.resigned_at.is_some() => self.release(cx),
             _ => self.machine.step_down(),
         }
     }
@@ -136,6 +164,51 @@ impl Voter {
         if !to.is_empty() {
             let update = self.peers.report(cx, &self.field.name, step, self.machine.voters());
             send(cx, to, &Frame::Voters(Box::new(update)));
+        }
+    }
+
+    /// Sends the delegations that this node knows, and its own if it is leaving.
+    pub(super) fn send_delegations(
+        &self,
+        cx: &mut Context,
+        to: &[LifeId],
+        own: Option<&Delegation>,
+    ) {
+        let mut all = self.machine.delegations().report(cx.clocks.steady, self.machine.voters());
+        all.extend(own.cloned());
+        for chunk in all.chunks(DelegatedVotes::DELEGATIONS_MAX) {
+            send(cx, to.iter().copied(), &self.delegations_frame(chunk.to_vec()));
+        }
+    }
+
+    fn delegations_frame(&self, delegations: Vec<Delegation>) -> Frame<'static> {
+        let name = self.field.name.clone();
+        let voters = self.machine.voters().clone();
+        Frame::Delegations(Box::new(DelegatedVotes { name, voters, delegations }))
+    }
+
+    pub(super) fn learn_delegations(
+        &mut self,
+        cx: &mut Context,
+        from: LifeId,
+        frame: &DelegatedVotes,
+    ) {
+        self.adopt(cx, from, &frame.voters);
+        for delegation in &frame.delegations {
+            self.machine.on_delegation(cx.clocks.steady, delegation, &frame.voters);
+        }
+    }
+
+    /// Handles `DELEGATIONS`, and confirms the sender's own delegation by returning it.
+    pub(super) fn on_delegations(
+        &mut self,
+        cx: &mut Context,
+        from: LifeId,
+        frame: &DelegatedVotes,
+    ) {
+        self.learn_delegations(cx, from, frame);
+        if let Some(own) = frame.delegations.iter().find(|delegation| delegation.voter == from) {
+            send(cx, [from], &self.delegations_frame(vec![own.clone()]));
         }
     }
 
@@ -155,9 +228,12 @@ impl Voter {
         self.adopt(cx, from, &update.voters);
         self.peers.merge(now, update);
         match update.step {
-            VotersStep::Query => self.send_voters(cx, vec![from], VotersStep::Reply),
+            VotersStep::Query => {
+                self.send_voters(cx, vec![from], VotersStep::Reply);
+                self.send_delegations(cx, &[from], None);
+            }
             VotersStep::Reply => {
-                self.selection.on_answer(now, from, update.voters.version);
+                self.selection.on_reply(now, from, update.voters.version);
                 self.fence.on_reply(from);
             }
             VotersStep::Retire => {
@@ -223,7 +299,7 @@ impl Voter {
 
     /// Handles `LEASE_ANSWER`. The next step counts it.
     pub(super) fn on_answer(&mut self, cx: &Context, from: LifeId, answer: &LeaseAnswer) {
-        self.selection.on_answer(cx.clocks.steady, from, VotersVersion::default());
+        self.selection.on_answer(cx.clocks.steady, from);
         self.machine.on_answer(from, answer.round, answer.verdict, answer.term);
     }
 

@@ -11,6 +11,8 @@ pub enum Voter {
     Running,
     /// It has exited cleanly, and other members have acknowledged that.
     Left,
+    /// The same, but before another voter vanished, which may have been its delegate.
+    LeftBeforeLoss,
     /// It has stopped unannounced, but the others can find that out: its host refuses connections,
     /// it is banned, or another member has its ID.
     Crashed,
@@ -53,7 +55,7 @@ pub struct Election {
 }
 
 /// Whether the voters that `counts` selects are more than half of a set, or half with the first.
-pub(super) fn is_majority(set: &[Voter], counts: impl Fn(Voter) -> bool) -> bool {
+fn is_majority(set: &[Voter], counts: impl Fn(Voter) -> bool) -> bool {
     let count = set.iter().filter(|voter| counts(**voter)).count();
     2 * count + usize::from(set.first().is_some_and(|first| counts(*first))) > set.len()
 }
@@ -64,7 +66,10 @@ fn excuse_of_set(set: &[Voter]) -> Option<Excuse> {
     }
     let is_blocked = set.contains(&Voter::Vanished)
         && !is_majority(set, |voter| matches!(voter, Voter::Running | Voter::Left));
-    is_blocked.then_some(Excuse::VotersVanishedAndCrashed)
+    let is_deserted = set.contains(&Voter::Vanished) && !set.contains(&Voter::Running);
+    is_blocked
+        .then_some(Excuse::VotersVanishedAndCrashed)
+        .or(is_deserted.then_some(Excuse::NoVoterRemains))
 }
 
 impl Election {
@@ -95,11 +100,11 @@ impl Case for Election {
 }
 
 #[cfg(test)]
-pub(super) mod tests {
+mod tests {
     use super::Voter::{Crashed, Left, Running, Vanished};
     use super::*;
 
-    pub fn leaderless(voters: &[Voter]) -> Election {
+    fn leaderless(voters: &[Voter]) -> Election {
         Election {
             name: "test",
             quorum: Quorum::Auto(vec![voters.to_vec()]),
@@ -127,6 +132,7 @@ pub(super) mod tests {
         assert!(leaderless(&[Left, Vanished, Running]).is_violated());
         assert!(leaderless(&[Running, Vanished]).is_violated());
         let verdict = |voters| leaderless(voters).verdict();
+        assert_eq!(verdict(&[Left, Vanished, Left]), Verdict::Excused(Excuse::NoVoterRemains));
         assert_eq!(verdict(&[Vanished, Running]), Verdict::Excused(Excuse::MostVotersVanished));
         assert_eq!(
             verdict(&[Crashed, Vanished, Running]),

@@ -36,6 +36,8 @@ pub enum Excuse {
     /// Some voters have vanished, and so many others have stopped unannounced that no majority is
     /// left. They may have handed the election to the vanished voters.
     VotersVanishedAndCrashed,
+    /// Some voters have vanished, and all others have left. Only a voter can be a delegate.
+    NoVoterRemains,
     /// A sender has crashed, so its last messages can be lost without a gap.
     SenderCrashed,
     /// A sender has left while it was cut off from all survivors, to which that looks like a crash.
@@ -50,6 +52,7 @@ impl Excuse {
         match self {
             Excuse::TooFewCandidates
             | Excuse::MostVotersVanished
+            | Excuse::NoVoterRemains
             | Excuse::VotersVanishedAndCrashed => Check::Elections,
             Excuse::SenderCrashed | Excuse::SenderLeftUnheard => Check::Messages,
             Excuse::NoSyncedContact => Check::Joining,

@@ -103,7 +103,13 @@ pub(super) fn candidates(world: &World, name: &str) -> Vec<usize> {
 fn voter_sets(world: &World, name: &str, survivors: &BTreeSet<usize>) -> Vec<Vec<Voter>> {
     let known = survivors.iter().filter_map(|node| world.nodes[*node].engine.voters(name));
     let Some(newest) = known.max_by_key(|voters| voters.version) else { return Vec::new() };
-    let describe = |life: &LifeId| describe_voter(world, *life, survivors);
+    let ended = |life| world.nodes[world.oracle.node(life)?].ended;
+    let has_vanished = |life: &LifeId| describe_voter(world, *life, survivors) == Voter::Vanished;
+    let last_loss = newest.iter().filter(has_vanished).filter_map(ended).max();
+    let describe = |life: &LifeId| match describe_voter(world, *life, survivors) {
+        Voter::Left if ended(*life) < last_loss => Voter::LeftBeforeLoss,
+        voter => voter,
+    };
     newest.sets().map(|set| set.iter().map(describe).collect()).collect()
 }
 
