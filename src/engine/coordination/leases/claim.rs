@@ -84,7 +84,8 @@ impl Claim {
             } else if let Some(why) = self.contest(cx, field, office, tenure.term) {
                 office.lose(cx, &why);
             } else if leader.is_none() && self.highest > tenure.term {
-                office.lose(cx, "another leader had a higher term, so a new term must begin");
+                // A candidate that saw the election vacant between the two terms would claim it.
+                office.end_term(cx, "another leader had a higher term, so a new term must begin");
                 return self.claim(cx, office, numbers);
             } else {
                 if office.renew_at <= now {
@@ -114,8 +115,8 @@ impl Claim {
     /// The side of a new leader, without the candidates that have only just returned.
     ///
     /// Suppose that A leads B, and the partitioned C declares A dead just as the partition heals.
-    /// B or C may claim before A has refuted that. They were on different sides, so neither may
-    /// count the other against A.
+    /// C may then claim while B has returned and A has not. B was on A's side, so it must not count
+    /// for C.
     fn initial_side(&self, now: Time) -> usize {
         1 + self.alive_since.values().filter(|since| **since + HEALING_TIME <= now).count()
     }

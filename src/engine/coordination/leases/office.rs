@@ -86,14 +86,19 @@ impl Office {
 
     /// Ends the tenure against the will of the host.
     pub(super) fn lose(&mut self, cx: &mut Context, why: &str) {
-        if self.tenure.take().is_none() {
-            return;
+        if self.tenure.is_some() {
+            self.end_term(cx, why);
+            self.publish(cx);
         }
+    }
+
+    /// Ends the tenure for the application only. The caller publishes what follows it.
+    pub(super) fn end_term(&mut self, cx: &mut Context, why: &str) {
+        self.tenure = None;
         let text = format!("this node no longer leads {}: {why}", shown(&self.seat.name));
         cx.counters.terms_lost += 1;
         cx.store.show_tenure(&self.seat, None, &text);
         cx.log(Level::Warn, || text);
-        self.publish(cx);
     }
 
     /// Ends the tenure, because its work has returned.
