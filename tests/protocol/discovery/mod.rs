@@ -2,6 +2,7 @@
 
 mod balancers;
 mod comeback;
+mod first_start;
 mod founding;
 mod joining;
 mod names;
