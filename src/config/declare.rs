@@ -25,13 +25,15 @@ macro_rules! settings {
             $($($(#[doc = $doc])+ pub $name: $type,)+)+
             /// See [`Config::follow_seal`]. Only the CLI needs this, so it has no row.
             pub follows_seal: bool,
+            /// The user has set `bootstrap_timeout`, even if to its default.
+            pub is_bootstrap_timeout_explicit: bool,
         }
 
         impl Default for Settings {
             fn default() -> Settings {
                 Settings {$($(
                     $name: $form$(($argument))?.read($bounds, $default).expect("a valid default"),
-                )+)+ follows_seal: false }
+                )+)+ follows_seal: false, is_bootstrap_timeout_explicit: false }
             }
         }
 

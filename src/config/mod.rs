@@ -163,6 +163,7 @@ impl Config {
                 "tags: a value contains a comma, or begins or ends with a space",
             ));
         }
+        checked.is_bootstrap_timeout_explicit = self.is_given("bootstrap_timeout");
         check_relations(&checked)?;
         Ok(checked)
     }

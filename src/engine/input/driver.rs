@@ -7,6 +7,7 @@ use std::time::Duration;
 use crate::engine::address::unreached;
 use crate::engine::context::Context;
 use crate::engine::coordination::delivery::Outcome;
+use crate::engine::discovery::joining::bootstrap::addresses::ProbeEvent;
 use crate::engine::discovery::observer::serving;
 use crate::engine::effects::Effect;
 use crate::engine::input::housekeeping;
@@ -254,7 +255,7 @@ impl Engine {
         }
         self.leases.on_connected(cx, to, reached);
         self.registry.iter_mut().for_each(|registry| registry.on_connected(cx, to, reached));
-        self.joining.seeds.on_connected(cx, to, reached);
+        self.joining.seeds.on_probe_event(cx, to, ProbeEvent::Connected(reached));
         // A proxy may close a connection although the member runs.
         if !(reached == Reached::Other && self.detector.is_behind_proxy(cx, to)) {
             self.lifecycle.on_connected(cx.now, to, reached);
@@ -266,7 +267,7 @@ impl Engine {
         self.begin(now);
         let to = self.cx.outbox.routes.advertised(to);
         self.detector.on_greeting_unanswered(&mut self.cx, to);
-        self.joining.seeds.on_greeting_unanswered(&mut self.cx, to);
+        self.joining.seeds.on_probe_event(&mut self.cx, to, ProbeEvent::GreetingUnanswered);
         self.finish();
     }
 
@@ -275,6 +276,7 @@ impl Engine {
         self.begin(now);
         let to = self.cx.outbox.routes.advertised(to);
         self.detector.on_greeting_answered(&mut self.cx, to);
+        self.joining.seeds.on_probe_event(&mut self.cx, to, ProbeEvent::GreetingAnswered);
         self.roster.iter_mut().for_each(|roster| roster.on_greeting_answered(&self.cx, to));
         self.finish();
     }
@@ -299,7 +301,7 @@ impl Engine {
         self.cx.counters.unreachables += u64::from(!matches!(report, Report::TooBig(_)));
         if report == Report::PortClosed {
             self.messaging.on_process_gone(&self.cx, to, None);
-            self.joining.seeds.on_port_closed(to);
+            self.joining.seeds.on_port_closed(&self.cx, to);
         }
         match report {
             Report::TooBig(size) => narrow(&mut self.cx, to, |_| size),

@@ -8,7 +8,7 @@ use crate::model::JoinStage;
 impl Engine {
     /// What this node is waiting for to become synced, in words.
     pub fn sync_progress(&self) -> String {
-        self.joining.seeds.silent_port(&self.cx).unwrap_or_else(|| Readiness::explain(&self.cx))
+        Readiness::explain(&self.cx, &self.joining)
     }
 
     /// The members that have not confirmed this node's record, in words.

@@ -64,7 +64,8 @@ fn listed_pods(seed: u64, count: usize) -> World {
     world
 }
 
-const RECIPES: &[&str] = &["seeds=pods:4000"];
+const RECIPES: &[&str] =
+    &["seeds=pods:4000", "registry=pods:4000", "seeds=pods:4000 registry=pods:4000"];
 
 #[test]
 fn new_deployment_is_ready_as_soon_as_its_last_pod_has_started() {

@@ -3,6 +3,7 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use cluster_gossip::config::Config;
 use cluster_gossip::config::settings::Settings;
 use cluster_gossip::model::SealMode;
 use cluster_gossip::model::event::kind;
@@ -147,6 +148,44 @@ fn lone_node_waits_for_a_remote_seed_that_refuses_connections() {
     world.run(3 * SECOND);
     world.heal();
     until_synced_with_value(&mut world, &[node], 7 * SECOND);
+}
+
+/// Starts nodes 1 and 2, which the network policy of node 0 rejects.
+fn rejected_pods(seed: u64, settings: &str) -> World {
+    let mut world = with_value(seed, b"on");
+    let settings = Config::from_text(settings).unwrap().settings().unwrap();
+    world.base = Settings { seal: world.base.seal, keys: world.base.keys.clone(), ..settings };
+    world.dns.set("pods", (0..3).map(address_of).collect());
+    world.partition(&[0]);
+    world.cuts.rejects = true;
+    (0..2).for_each(|_| _ = start_with(&mut world, &["pods:4000"]));
+    world
+}
+
+#[test]
+fn group_with_a_registry_or_an_explicit_timeout_waits_for_a_pod_that_refuses() {
+    for settings in ["bootstrap_timeout=10s", "registry=pods:4000"] {
+        for seed in seeds(4) {
+            let mut world = rejected_pods(seed, settings);
+            world.run(7 * SECOND);
+            let progress = world.nodes[1].engine.sync_progress();
+            let expected = "another 3.0 s to bootstrap, because 10.0.0.0:4000 refuses connections";
+            assert!(progress.contains(expected), "{settings}: {progress}");
+            world.heal();
+            until_synced_with_value(&mut world, &[1, 2], 3 * SECOND);
+        }
+    }
+}
+
+#[test]
+fn group_with_default_settings_warns_when_it_trusts_a_refusal() {
+    for seed in seeds(4) {
+        let mut world = rejected_pods(seed, "");
+        assert!(world.run_until(SECOND, MS, |w| is_synced(w, 1) && is_synced(w, 2)));
+        let texts = [warnings(&world, 1), warnings(&world, 2)].concat();
+        let expected = "at once, although 10.0.0.0:4000 refuses connections";
+        assert!(matches!(&texts[..], [text] if text.contains(expected)), "{texts:?}");
+    }
 }
 
 #[test]

@@ -12,7 +12,6 @@ use std::time::Duration;
 
 use crate::collections::hash::HashMap;
 use crate::engine::context::Context;
-use crate::engine::discovery::joining::founding;
 use crate::model::LifeId;
 use crate::time::Time;
 use crate::wire::frame::{BootstrapVote, Frame, Search};
@@ -57,10 +56,11 @@ impl Ballot {
     }
 
     /// Votes, or counts the votes if this node is the coordinator. `search`: its own result.
-    pub(super) fn advance(&mut self, cx: &mut Context, search: Search) {
+    /// Returns the group's result if this node must bootstrap.
+    pub(super) fn advance(&mut self, cx: &mut Context, search: Search) -> Option<Search> {
         debug_assert!(cx.members.synced_peers() == 0, "a group with a synced member does not vote");
         if let Some(result) = self.decision.take().filter(|_| search != Search::Expecting) {
-            return bootstrap(cx, result);
+            return matches!(result, Search::Exhausted | Search::TimedOut).then_some(result);
         }
         self.has_news = false;
         self.votes.retain(|voter, (_, at)| {
@@ -71,16 +71,18 @@ impl Ballot {
         let present = cx.members.iter().filter(|(_, m)| m.is_present());
         // The generation is the start time by the member's own clock, so all members agree on it.
         let first = present.min_by_key(|(life, m)| (m.claim.stage, m.claim.life.generation, *life));
-        let Some((coordinator, _)) = first else { return };
+        let (coordinator, _) = first?;
         if self.sent.is_some_and(|(to, ..)| to != coordinator) {
             self.retract(cx);
         }
         if coordinator == cx.me() {
-            self.count(cx, own);
-        } else if self.sent.is_none_or(|(_, vote, at)| vote != own || at + REPEAT <= cx.now) {
+            return self.count(cx, own);
+        }
+        if self.sent.is_none_or(|(_, vote, at)| vote != own || at + REPEAT <= cx.now) {
             send(cx, coordinator, own);
             self.sent = Some((coordinator, own, cx.now));
         }
+        None
     }
 
     /// Withdraws this node's vote.
@@ -90,12 +92,12 @@ impl Ballot {
         }
     }
 
-    fn count(&self, cx: &mut Context, own: BootstrapVote) {
+    fn count(&self, cx: &mut Context, own: BootstrapVote) -> Option<Search> {
         let votes = || self.votes.values().map(|(vote, _)| *vote).chain([own]);
         if self.votes.len() < cx.members.peer_count()
             || votes().any(|vote| vote.search == Search::Expecting)
         {
-            return;
+            return None;
         }
         // A voter that knows more members than this node may know one that is still waiting.
         let search = if votes().all(|v| v.search == Search::Exhausted && v.peers == own.peers) {
@@ -103,25 +105,16 @@ impl Ballot {
         } else if votes().any(|vote| vote.search == Search::TimedOut) {
             Search::TimedOut
         } else {
-            return;
+            return None;
         };
         match self.votes.iter().map(|(voter, (vote, _))| (vote.stamp, *voter)).max() {
             // The next count repeats a lost decision.
             Some((stamp, voter)) if stamp > own.stamp => {
-                send(cx, voter, BootstrapVote { search, is_decision: true, ..own })
+                send(cx, voter, BootstrapVote { search, is_decision: true, ..own });
+                None
             }
-            _ => bootstrap(cx, search),
+            _ => Some(search),
         }
-    }
-}
-
-fn bootstrap(cx: &mut Context, result: Search) {
-    match result {
-        Search::Exhausted => {
-            founding::bootstrap(cx, "all seeds have answered, and none of them is synced")
-        }
-        Search::TimedOut => founding::bootstrap_after_timeout(cx),
-        Search::Expecting | Search::Waiting => {}
     }
 }
 

@@ -14,21 +14,16 @@ use crate::collections::hash::HashMap;
 use crate::engine::context::Context;
 use crate::engine::discovery::joining::ballot::Ballot;
 use crate::engine::discovery::joining::join::Joining;
+use crate::engine::discovery::joining::legacy::{is_source, legacy_cutoff};
 use crate::engine::effects::Equality;
-use crate::engine::members::member::{ESTABLISHED_AFTER, Member};
 use crate::engine::membership::update;
 use crate::engine::sync::Sync;
 use crate::engine::sync::catch_up::{CatchUp, Coverage};
 use crate::engine::timers::Timer;
-use crate::model::keys::key;
-use crate::model::{JoinStage, LifeId, MemberStatus};
+use crate::model::{JoinStage, LifeId};
 use crate::store::news::News;
 use crate::time::Time;
 use crate::wire::frame::BootstrapVote;
-
-/// Older members that start within this time of each other count as one cohort. A join takes less,
-/// so a member that is older than the cohort has had time to receive the state.
-const COHORT: Duration = Duration::from_secs(1);
 
 /// Minimum interval between two steps. It equals the interval of a joining node's comparisons,
 /// because the application waits for both.
@@ -153,7 +148,9 @@ impl Readiness {
                 self.ballot = None; // the seeds decide for a lone node
                 return;
             }
-            self.ballot.get_or_insert_default().advance(cx, search);
+            if let Some(result) = self.ballot.get_or_insert_default().advance(cx, search) {
+                joining.seeds.bootstrap_for_group(cx, result);
+            }
             return cx.timers.set(Timer::Readiness, self.next);
         }
         if let Some(mut ballot) = self.ballot.take() {
@@ -172,14 +169,15 @@ impl Readiness {
     }
 
     /// What an unsynced node is waiting for, for the message of a timeout.
-    pub(crate) fn explain(cx: &Context) -> String {
+    pub(crate) fn explain(cx: &Context, joining: &Joining) -> String {
+        let outlook = joining.seeds.outlook(cx);
         let present = cx.members.others().map(|(_, m)| m).filter(|m| m.is_present());
         let synced = present.filter(|m| m.claim.stage == JoinStage::Synced);
         match synced.min_by_key(|m| (!m.is_responsive(), m.claim.since)) {
-            None if !cx.members.has_company() => "it has not reached another member".to_owned(),
-            None => "no member is synced yet. The members bootstrap a new cluster when all seeds \
-                     have answered, or after bootstrap_timeout"
-                .to_owned(),
+            None if !cx.members.has_company() => {
+                format!("it has not reached another member{outlook}")
+            }
+            None => format!("no member is synced yet{outlook}"),
             Some(m) if !m.is_responsive() => {
                 format!("member {} has the cluster's state, but does not answer", m.claim.label())
             }
@@ -188,39 +186,5 @@ impl Readiness {
             }
             Some(m) => format!("it is still receiving the state of member {}", m.claim.label()),
         }
-    }
-}
-
-/// Whether equality with this member makes a node synced. `cutoff`: see [`legacy_cutoff`].
-fn is_source(cx: &Context, member: &Member, cutoff: Time) -> bool {
-    member.claim.stage == JoinStage::Synced
-        && (states_stage(cx, member) || member.claim.since <= cutoff)
-}
-
-/// Whether a member is known to run a release that states its stage: those publish their version.
-fn states_stage(cx: &Context, member: &Member) -> bool {
-    cx.store.entry(key::VERSION, member.claim.nonce).is_some()
-}
-
-/// Members of older releases do not state their stage. One counts as synced if it had started by
-/// the time that this returns.
-fn legacy_cutoff(cx: &Context, joining: &Joining) -> Time {
-    let established = cx.now.back(ESTABLISHED_AFTER);
-    // The oldest member counts even if it misses answers, because many joining nodes keep it busy.
-    let others = cx.members.others().map(|(_, m)| m);
-    let alive = others
-        .filter(|m| m.claim.status == MemberStatus::Alive && m.claim.stage == JoinStage::Synced);
-    let Some(oldest) = alive.min_by_key(|m| m.claim.since) else {
-        // The last source may be a member that is leaving, and flushes its state to this node.
-        return if joining.may_find_more(cx) { established } else { Time::NEVER };
-    };
-    let cohort = oldest.claim.since + COHORT;
-    // While the oldest member is in touch, younger ones may still be receiving its state too.
-    let is_in_touch = oldest.peer.contact().heard > established;
-    match (joining.may_find_more(cx), is_in_touch) {
-        (true, true) => established.min(cohort),
-        (true, false) => established,
-        (false, true) => cohort,
-        (false, false) => established.max(cohort),
     }
 }

@@ -1,22 +1,18 @@
 //! A seed: a `host:port` of the settings through which a node finds its cluster.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
 use crate::collections::hash::HashSet;
-use crate::engine::Reached;
 use crate::engine::context::Context;
+use crate::engine::discovery::joining::bootstrap::addresses::{AddressTable, State};
 use crate::engine::discovery::joining::look_up::LookUp;
 use crate::engine::discovery::joining::sweep::{FEW, Sweep};
 use crate::engine::link::outbox::Target;
 use crate::model::LifeId;
 use crate::time::Time;
 use crate::wire::frame::Challenge;
-
-/// Timeout of a TCP connection to a silent seed. A reachable host answers within a round trip, and
-/// the warning waits for the result.
-pub(in crate::engine::discovery) const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Maximum number of addresses in the description of a seed, which may stand for thousands.
 const SHOWN_MAX: usize = 16;
@@ -34,15 +30,6 @@ pub(crate) struct Admission {
     pub token: u64,
     /// Time of the answer.
     pub at: Time,
-}
-
-/// What a TCP connection to an address of a silent seed has shown.
-#[derive(Clone, Copy, Debug)]
-pub(in crate::engine::discovery) struct Connection {
-    pub to: SocketAddr,
-    pub reached: Reached,
-    /// Nothing has shown that the process which has accepted it is no running member.
-    pub is_member: bool,
 }
 
 /// A seed and the state of its tries.
@@ -80,13 +67,6 @@ pub(in crate::engine::discovery) struct Seed {
     pub is_periodic: bool,
     /// An address to which the last try could not send, and why.
     pub send_error: Option<(SocketAddr, String)>,
-    /// The last TCP connection to it.
-    pub connection: Option<Connection>,
-    /// Those of its addresses at which the last TCP connection has found no member, and whether it
-    /// was refused.
-    pub vacant: BTreeMap<SocketAddr, bool>,
-    /// The [survey](super::survey) has no more connections to make to it.
-    pub is_surveyed: bool,
     /// It stands for this node, and for other ports of its range on this host.
     pub is_own_range: bool,
     /// It has sent notice that it cannot reach this node, for this reason.
@@ -125,9 +105,6 @@ impl Seed {
             next: now,
             is_periodic: false,
             send_error: None,
-            connection: None,
-            vacant: BTreeMap::new(),
-            is_surveyed: false,
             is_own_range: false,
             notice: None,
             is_reported: false,
@@ -161,9 +138,7 @@ impl Seed {
         let stays = |address: &SocketAddr| addresses.binary_search(address).is_ok();
         self.own_addresses.retain(stays);
         self.balancers.retain(stays);
-        self.vacant.retain(|address, _| stays(address));
         self.sweep.left.retain(stays);
-        self.connection.take_if(|connection| !stays(&connection.to));
         self.look_up.is_final = matches!(addresses[..], [only] if only.to_string() == self.name);
         self.has_balanced &= addresses == self.addresses;
         self.addresses = addresses;
@@ -219,9 +194,11 @@ impl Seed {
         present.contains(&address) || present.contains(&self.advertised(address, own))
     }
 
-    /// Whether the last TCP connection has found a member.
-    pub(in crate::engine::discovery) fn has_member(&self) -> bool {
-        self.connection.is_some_and(|connection| connection.is_member)
+    /// The probe result that says most about its silence, and the address that gave it.
+    pub(super) fn finding(&self, table: &AddressTable) -> Option<(State, SocketAddr)> {
+        let others = self.addresses.iter().filter(|at| !self.leads_back(**at));
+        let best = others.map(|at| (table.finding(*at), *at)).max();
+        best.filter(|(state, _)| *state != State::Unknown)
     }
 
     /// Whether it may be a load balancer. One has an address for each IP version or zone, at most.
@@ -234,20 +211,19 @@ impl Seed {
         if self.has(address) {
             self.balancers.remove(&address);
             self.own_addresses.insert(address);
-            self.connection.take_if(|connection| connection.to == address);
         }
     }
 
     /// Notes that an address has passed a packet back to this node. Returns whether that is new.
     pub(in crate::engine::discovery) fn add_balancer(&mut self, address: SocketAddr) -> bool {
-        self.connection.take_if(|connection| connection.to == address);
         self.has(address) && !self.leads_back(address) && self.balancers.insert(address)
     }
 
     /// Notes a challenge of the life `from`.
     pub(in crate::engine::discovery) fn note_answer(&mut self, now: Time, from: LifeId) {
         (self.answered, self.answerer) = (Some(now), from);
-        (self.send_error, self.connection, self.notice) = (None, None, None);
+        self.send_error = None;
+        self.notice = None;
     }
 
     /// Whether it was tried without an answer.
@@ -260,14 +236,13 @@ impl Seed {
         self.addresses.is_empty() && self.look_up.has_result()
     }
 
-    /// Whether all of its addresses were tried, and no connection has found a member there.
-    pub(in crate::engine::discovery) fn seems_empty(&self) -> bool {
-        let is_tried = self.tries > 1 || self.is_self() || self.is_unresolved();
-        is_tried && self.is_surveyed && !self.has_member()
+    /// Whether its first try has yet to reach some of its addresses.
+    pub(super) fn is_in_first_try(&self) -> bool {
+        self.tries == 1 && self.sweep.is_running()
     }
 
     /// Why it does not answer, as far as its notice, the look-up and the connection have shown.
-    fn silence(&self, now: Time) -> String {
+    fn silence(&self, now: Time, table: &AddressTable) -> String {
         if let Some(why) = self.notice.clone().or_else(|| self.look_up.fault(&self.name, now)) {
             return why;
         }
@@ -282,10 +257,12 @@ impl Seed {
                  that lists the members, such as a headless Service"
             );
         }
-        let (at, why) = match (&self.send_error, self.connection) {
+        let (at, why) = match (&self.send_error, self.finding(table)) {
             (Some((to, error)), None) => (*to, error.as_str()),
-            (Some((to, error)), Some(connection)) if *to == connection.to => (*to, error.as_str()),
-            (_, Some(connection)) => (connection.to, self.meaning(connection.reached)),
+            (Some((to, error)), Some((state, _))) if table.finding(*to) == state => {
+                (*to, error.as_str())
+            }
+            (_, Some((state, at))) => (at, self.meaning(state)),
             (None, None) => return "no answer".to_owned(),
         };
         match self.addresses.len() {
@@ -295,36 +272,35 @@ impl Seed {
     }
 
     /// What the result of a TCP connection means, in words.
-    fn meaning(&self, reached: Reached) -> &'static str {
-        match reached {
-            Reached::Silent if self.addresses.len() == 1 => {
+    fn meaning(&self, state: State) -> &'static str {
+        match state {
+            State::Silent if self.addresses.len() == 1 => {
                 "no answer over UDP or TCP: the host is down, a firewall blocks it, or it is a \
                  load balancer with no other member behind it"
             }
-            Reached::Silent => {
-                "no answer over UDP or TCP: the host is down, or a firewall blocks it"
-            }
-            Reached::Refused => {
+            State::Silent => "no answer over UDP or TCP: the host is down, or a firewall blocks it",
+            State::Refused => {
                 "no answer, and a TCP connection is refused: no process listens there"
             }
-            Reached::Accepted => {
+            State::Paused | State::TcpOnly => {
                 "no answer over UDP, though it accepts TCP connections: UDP is blocked, the \
                  process is paused, or it runs an incompatible version"
             }
-            Reached::Proxy => {
+            State::Proxied => {
                 "no answer over UDP: no process listens there, or UDP is blocked. TCP cannot tell \
                  which, because a proxy on this host accepts the connections"
             }
-            Reached::Other => {
+            State::Foreign => {
                 "no answer, and the process that accepts TCP connections there is another program, \
                  a member of another cluster, or a member with different keys"
             }
+            State::Unknown | State::Responding { .. } | State::Member => "no answer",
         }
     }
 
     /// Its name, and why it does not answer.
-    pub(in crate::engine::discovery) fn fault(&self, now: Time) -> String {
-        let why = self.silence(now);
+    pub(super) fn fault(&self, now: Time, table: &AddressTable) -> String {
+        let why = self.silence(now, table);
         // Errors of look-ups begin with the name.
         if why.starts_with(&self.name) && self.look_up.error.is_some() {
             return format!("seed {why} ({} tries)", self.tries);
@@ -333,23 +309,23 @@ impl Seed {
     }
 
     /// Its name, and the result of the tries so far.
-    pub(in crate::engine::discovery) fn summary(&self, now: Time) -> String {
+    pub(super) fn summary(&self, now: Time, table: &AddressTable) -> String {
         if self.answered.is_some() || self.is_self() {
-            return format!("seed {}: {}", self.name, self.result(now));
+            return format!("seed {}: {}", self.name, self.result(now, table));
         }
-        self.fault(now)
+        self.fault(now, table)
     }
 
-    fn result(&self, now: Time) -> String {
+    fn result(&self, now: Time, table: &AddressTable) -> String {
         match self.answered {
             _ if self.is_self() => "this node itself".to_owned(),
             Some(at) => format!("answered {:.1} s ago", now.since(at).as_secs_f64()),
-            None => self.silence(now),
+            None => self.silence(now, table),
         }
     }
 
     /// One line for people.
-    pub(in crate::engine::discovery) fn describe(&self, now: Time) -> String {
+    pub(super) fn describe(&self, now: Time, table: &AddressTable) -> String {
         let shown = self.addresses.iter().take(SHOWN_MAX).map(ToString::to_string);
         let known = match (shown.collect::<Vec<_>>().join(" "), self.addresses.len()) {
             (_, 0) => "not resolved".to_owned(),
@@ -357,7 +333,7 @@ impl Seed {
             (shown, _) => shown,
         };
         let next = if self.addresses.is_empty() { self.look_up.next } else { self.next };
-        let (result, next) = (self.result(now), next.since(now).as_secs_f64());
+        let (result, next) = (self.result(now, table), next.since(now).as_secs_f64());
         format!("{} ({known}): {result}; {} tries, next in {next:.1} s", self.name, self.tries)
     }
 }

@@ -13,17 +13,15 @@ use crate::collections::hash::HashSet;
 use crate::config::nearby::lan_port;
 use crate::engine::Action;
 use crate::engine::context::Context;
+use crate::engine::discovery::joining::bootstrap::addresses::{AddressTable, State};
+use crate::engine::discovery::joining::bootstrap::{Bootstrap, is_searching};
 use crate::engine::discovery::joining::first_request::{
     ports, send_join, send_join_from_other_port,
 };
-use crate::engine::discovery::joining::founding::{Founding, is_searching};
 use crate::engine::discovery::joining::pauses::{group_pause, jitter, look_up_pause, next_pause};
-use crate::engine::discovery::joining::seed::{CONNECT_TIMEOUT, Seed, present};
-use crate::engine::discovery::joining::silent_ports::SilentPorts;
-use crate::engine::discovery::joining::survey::Survey;
+use crate::engine::discovery::joining::seed::{Seed, present};
 use crate::engine::discovery::joining::sweep::{FEW, Sweep};
 use crate::engine::discovery::joining::turns::Turns;
-use crate::engine::link::outbox::Target;
 use crate::engine::membership::follow::server;
 use crate::engine::timers::Timer;
 use crate::error::Status;
@@ -63,8 +61,7 @@ const RESULTS_MAX: usize = 3;
 pub(crate) struct Seeds {
     /// In the order of the settings.
     list: Vec<Seed>,
-    founding: Founding,
-    survey: Survey,
+    bootstrap: Bootstrap,
     /// The number of peers, and until when the group counts as still growing.
     growth: (usize, Time),
     /// Which of them may admit this node now.
@@ -74,16 +71,14 @@ pub(crate) struct Seeds {
 impl Seeds {
     /// Starts to try the seeds of the settings.
     pub(in crate::engine::discovery) fn new(cx: &mut Context, search_end: Time) -> Seeds {
-        let mut seeds = Seeds::default();
-        seeds.founding.silent_ports = SilentPorts::new(cx);
-        seeds.await_search(search_end);
+        let mut seeds = Seeds { bootstrap: Bootstrap::new(cx.now, search_end), ..Seeds::default() };
         seeds.on_settings(cx);
         seeds
     }
 
     /// Founds no cluster before `end`, because hints or beacons may lead to members until then.
     pub(crate) fn await_search(&mut self, end: Time) {
-        self.founding.await_search(end);
+        self.bootstrap.await_search(end);
     }
 
     /// The seeds that have an address.
@@ -153,7 +148,7 @@ impl Seeds {
 
     /// Lines for people, one for each seed.
     pub(crate) fn describe(&self, now: Time) -> Vec<String> {
-        self.list.iter().map(|seed| seed.describe(now)).collect()
+        self.list.iter().map(|seed| seed.describe(now, &self.bootstrap.table)).collect()
     }
 
     /// What each seed has answered, in words, for an error message. Silent seeds come first.
@@ -161,17 +156,18 @@ impl Seeds {
         let mut seeds: Vec<&Seed> = self.list.iter().collect();
         seeds.sort_by_key(|seed| seed.answered.is_some() || seed.is_self());
         let more = seeds.len().saturating_sub(RESULTS_MAX);
+        let table = &self.bootstrap.table;
         let mut results: Vec<String> =
-            seeds.iter().take(RESULTS_MAX).map(|seed| seed.summary(now)).collect();
+            seeds.iter().take(RESULTS_MAX).map(|seed| seed.summary(now, table)).collect();
         if more > 0 {
             results.push(format!("and {more} more seeds"));
         }
         results
     }
 
-    /// Names an address that keeps this node from bootstrapping, for an error message.
-    pub(crate) fn silent_port(&self, cx: &Context) -> Option<String> {
-        self.founding.silent_ports.describe().filter(|_| is_searching(cx))
+    /// Why this node does not bootstrap, as the last clause of a message. Empty unless it searches.
+    pub(super) fn outlook(&self, cx: &Context) -> String {
+        self.bootstrap.explain(cx).map_or_else(String::new, |why| format!("; {why}"))
     }
 
     /// Founds a cluster if it is time for that, and sets the timer. Ends each change of the seeds.
@@ -180,17 +176,13 @@ impl Seeds {
         if std::mem::replace(&mut self.growth.0, peers) < peers {
             self.growth.1 = cx.now + GROWTH_TIME;
         }
-        let survey = self.survey.advance(cx, &mut self.list, self.growth.1);
-        // A group calls again soon, through `search`.
-        let is_due = is_searching(cx) && (peers == 0 || self.growth.1 <= cx.now);
-        let signs = if is_due { self.founding.signs.check(cx) } else { Time::NEVER };
-        let founding = self.founding.advance(cx, &self.list).min(survey).min(signs);
+        let bootstrap = self.bootstrap.advance(cx, &self.list, self.growth.1);
         let next = self
             .list
             .iter()
             .map(Seed::next_timeout)
             .chain(self.turns.due)
-            .fold(founding, Time::min);
+            .fold(bootstrap, Time::min);
         // A timer in the past would look like a pause of this process.
         cx.timers.set(Timer::Seeds, next.max(cx.now));
     }
@@ -202,7 +194,12 @@ impl Seeds {
             self.list.iter_mut().for_each(|seed| seed.next = seed.next.min(due));
         }
         self.schedule(cx);
-        self.founding.search(cx, &self.list).0
+        self.bootstrap.vote()
+    }
+
+    /// Bootstraps, because the group's vote has passed with this result.
+    pub(super) fn bootstrap_for_group(&mut self, cx: &mut Context, result: Search) {
+        self.bootstrap.finish(cx, &self.list, result);
     }
 
     /// Resolves and tries the seeds whose time has come.
@@ -241,9 +238,11 @@ impl Seeds {
         seed.next = cx.now + pause;
         if is_needed && seed.is_silent() {
             // Connect over TCP before the warning, so that the warning can name the reason.
-            let is_connecting = seed.tries + 2 >= SILENT_TRIES && connect(cx, seed);
-            let waits = if is_connecting && seed.connection.is_none() { CONNECT_TRIES } else { 0 };
-            if seed.tries >= SILENT_TRIES + waits && seed.notice.is_none() && is_missed(cx, seed) {
+            let table = &mut self.bootstrap.table;
+            let is_probing = seed.tries + 2 >= SILENT_TRIES && probe_one(cx, seed, table);
+            let waits = if is_probing && seed.finding(table).is_none() { CONNECT_TRIES } else { 0 };
+            let is_due = seed.tries >= SILENT_TRIES + waits && seed.notice.is_none();
+            if is_due && is_missed(cx, seed, table) {
                 self.warn_of_silent(cx, pause);
             }
         }
@@ -307,12 +306,15 @@ impl Seeds {
 
     /// Warns the host of all seeds that do not answer. `pause`: time until the next try.
     fn warn_of_silent(&mut self, cx: &mut Context, pause: Duration) {
-        let (now, outlook) = (cx.now, Founding::outlook(cx, &self.list));
+        let now = cx.now;
+        let outlook = self.outlook(cx);
+        let table = &self.bootstrap.table;
         let is_fault = |s: &&mut Seed| {
-            s.is_unresolved() || s.is_silent() && s.tries + 2 >= SILENT_TRIES && is_missed(cx, s)
+            s.is_unresolved()
+                || s.is_silent() && s.tries + 2 >= SILENT_TRIES && is_missed(cx, s, table)
         };
         let mut silent: Vec<&mut Seed> = self.list.iter_mut().filter(is_fault).collect();
-        let reasons = silent.iter().take(REPORTED_MAX).map(|s| s.fault(now));
+        let reasons = silent.iter().take(REPORTED_MAX).map(|s| s.fault(now, table));
         let more = silent.len().saturating_sub(REPORTED_MAX);
         let is_reported = cx.warn("seeds", Status::Timeout, || {
             let reasons = reasons.collect::<Vec<_>>().join("; ");
@@ -334,7 +336,7 @@ impl Seeds {
         let Some(i) = self.list.iter().position(is_asked) else { return };
         let seed = &mut self.list[i];
         if !seed.look_up.has_result() {
-            self.founding.restart();
+            self.bootstrap.restart_timeout();
         }
         let is_slow = seed.look_up.since.is_some_and(|since| since + SLOW_FAILURE <= cx.now);
         let (new, error) = match result {
@@ -379,6 +381,7 @@ impl Seeds {
                 seed.next = planned.filter(|_| seed.is_periodic).unwrap_or(seed.next);
             }
         }
+        self.bootstrap.on_seeds_changed(cx, &self.list);
         self.schedule(cx);
     }
 }
@@ -401,8 +404,9 @@ fn is_own_range(cx: &Context, seed: &Seed) -> bool {
 
 /// Whether the silence of a seed is worth a warning. Free ports of this node's range are no fault,
 /// unless they keep it from starting.
-fn is_missed(cx: &Context, seed: &Seed) -> bool {
-    !seed.is_own_range || seed.has_member() || cx.settings.bootstrap_timeout.is_zero()
+fn is_missed(cx: &Context, seed: &Seed, table: &AddressTable) -> bool {
+    let has_process = matches!(seed.finding(table), Some((State::Paused | State::TcpOnly, _)));
+    !seed.is_own_range || has_process || cx.settings.bootstrap_timeout.is_zero()
 }
 
 /// Starts the look-up of a seed, or warns that the last one does not end.
@@ -418,13 +422,15 @@ fn look_up(cx: &mut Context, seed: &mut Seed) {
     }
 }
 
-/// Connects to an address of a silent seed. Returns false if all of them lead to this node.
-fn connect(cx: &mut Context, seed: &Seed) -> bool {
+/// Probes an address of a silent seed. Returns false if all of them lead to this node.
+fn probe_one(cx: &mut Context, seed: &Seed, table: &mut AddressTable) -> bool {
     let own = cx.members.local().claim.address;
     let others = seed.addresses.iter().copied().filter(|at| *at != own && !seed.leads_back(*at));
-    let member = seed.connection.filter(|c| c.is_member).map(|c| c.to);
-    let Some(address) = member.or_else(|| others.choose(&mut cx.rng)) else { return false };
-    cx.connect(Target { address, nonce: LifeId::NONE }, CONNECT_TIMEOUT);
+    // The warning names a process that was found, so that finding must stay current.
+    let process =
+        seed.finding(table).filter(|(state, _)| *state >= State::Paused).map(|(_, at)| at);
+    let Some(address) = process.or_else(|| others.choose(&mut cx.rng)) else { return false };
+    table.probe(cx, address);
     true
 }
 

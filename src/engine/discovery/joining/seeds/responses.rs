@@ -4,11 +4,12 @@
 use std::net::SocketAddr;
 
 use super::Seeds;
+use crate::engine::Action;
 use crate::engine::context::Context;
-use crate::engine::discovery::joining::founding::is_searching;
-use crate::engine::discovery::joining::seed::{Connection, Seed};
+use crate::engine::discovery::joining::bootstrap::addresses::ProbeEvent;
+use crate::engine::discovery::joining::bootstrap::is_searching;
+use crate::engine::discovery::joining::seed::Seed;
 use crate::engine::link::outbox::Target;
-use crate::engine::{Action, Reached};
 use crate::model::LifeId;
 use crate::wire::packet::Reject;
 
@@ -48,7 +49,6 @@ impl Seeds {
             seed.note_answer(cx.now, from.nonce);
             // Another process has the address.
             seed.own_addresses.remove(&from.address);
-            seed.vacant.remove(&from.address);
             if !is_known {
                 seed.sweep.rest(cx.now);
             }
@@ -77,7 +77,7 @@ impl Seeds {
     /// Notes that another node has answered, so that this one founds no cluster.
     pub(in crate::engine::discovery) fn on_answer(&mut self, cx: &mut Context, from: Target) {
         if !cx.store.is_synced() || is_searching(cx) {
-            self.founding.signs.add(cx, from, cx.settings.join_retry_max);
+            self.bootstrap.on_response(cx, from, cx.settings.join_retry_max);
         }
         self.schedule(cx);
     }
@@ -90,53 +90,20 @@ impl Seeds {
             && self.at(from).any(|seed| !seed.leads_back(from))
         {
             let from = Target { address: from, nonce: LifeId::NONE };
-            self.founding.signs.add(cx, from, cx.settings.seed_interval);
+            self.bootstrap.on_response(cx, from, cx.settings.seed_interval);
             self.schedule(cx);
         }
     }
 
-    /// Notes the result of a TCP connection to an address.
-    pub(crate) fn on_connected(&mut self, cx: &mut Context, to: SocketAddr, reached: Reached) {
-        if reached == Reached::Refused {
-            self.founding.signs.on_refused(cx, to);
-        }
-        let seed = self.list.iter().find(|seed| seed.has(to) && !seed.leads_back(to));
-        self.founding.silent_ports.on_connected(cx, seed, to, reached);
-        for seed in self.at_mut(to).filter(|s| !s.leads_back(to)) {
-            let is_member = matches!(reached, Reached::Accepted | Reached::Proxy);
-            if is_member {
-                seed.vacant.remove(&to);
-            } else {
-                seed.vacant.insert(to, reached == Reached::Refused);
-            }
-            if seed.answered.is_some() {
-                continue;
-            }
-            // A member says more about the silence than an address without one.
-            if seed.connection.is_none_or(|known| known.to == to || !known.is_member) {
-                // A proxy closes connections for many reasons.
-                let is_proxy =
-                    |known: Connection| (known.to, known.reached) == (to, Reached::Proxy);
-                let is_closed = reached == Reached::Other && seed.connection.is_some_and(is_proxy);
-                let reached = if is_closed { Reached::Proxy } else { reached };
-                seed.connection = Some(Connection { to, reached, is_member });
-            }
-        }
-        self.schedule(cx);
-    }
-
-    /// Notes that the process which has accepted a connection does not answer on it.
-    pub(crate) fn on_greeting_unanswered(&mut self, cx: &mut Context, to: SocketAddr) {
-        self.founding.silent_ports.on_greeting_unanswered(cx, to);
-        let connections = self.list.iter_mut().filter_map(|seed| seed.connection.as_mut());
-        connections.filter(|c| c.to == to).for_each(|c| c.is_member = false);
-        self.at_mut(to).for_each(|seed| _ = seed.vacant.insert(to, false));
+    /// Notes an event of a TCP connection to an address.
+    pub(crate) fn on_probe_event(&mut self, cx: &mut Context, to: SocketAddr, event: ProbeEvent) {
+        self.bootstrap.on_probe_event(cx, to, event);
         self.schedule(cx);
     }
 
     /// Notes that no process has the UDP port of an address.
-    pub(crate) fn on_port_closed(&mut self, address: SocketAddr) {
-        self.founding.silent_ports.on_port_closed(address);
+    pub(crate) fn on_port_closed(&mut self, cx: &Context, address: SocketAddr) {
+        self.bootstrap.on_udp_closed(cx, &self.list, address);
     }
 
     /// Notes that sending to an address failed.

@@ -6,7 +6,6 @@ use super::Seeds;
 use crate::engine::context::Context;
 use crate::engine::discovery::joining::pauses::{JITTER, lost_seed_pause};
 use crate::engine::discovery::joining::seed::Seed;
-use crate::engine::discovery::joining::survey::Survey;
 
 impl Seeds {
     /// Tries all seeds at once after an absence of this node.
@@ -15,10 +14,8 @@ impl Seeds {
             (seed.next, seed.is_periodic) = (cx.now, false);
             seed.backoff = Duration::ZERO;
             seed.look_up.hasten(cx.now);
-            seed.vacant.clear();
         }
-        self.survey = Survey::default();
-        self.founding.restart();
+        self.bootstrap.restart();
         self.schedule(cx);
     }
 
