@@ -1,26 +1,46 @@
-//! When each shared key needs its next look.
+//! The handoff state of each shared key that is not settled, and when to review the key.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use super::handoff::State;
 use crate::time::Time;
 
-/// At most one time for each key.
+/// At most one state and one time for each key.
 #[derive(Debug, Default)]
 pub(super) struct Agenda {
-    times: BTreeMap<Arc<str>, Time>,
+    keys: BTreeMap<Arc<str>, (Time, State)>,
     order: BTreeSet<(Time, Arc<str>)>,
+    /// Number of keys that are [`State::Orphaned`].
+    orphans: usize,
 }
 
 impl Agenda {
-    /// Lets a key be due at `at` at the latest.
+    /// Lets a key be due at `at` at the latest. It keeps its state.
     pub(super) fn hasten(&mut self, key: &str, at: Time) {
         let key = Arc::<str>::from(key);
-        let time = self.times.entry(key.clone()).or_insert(Time::NEVER);
+        let (time, _) = self.keys.entry(key.clone()).or_insert((Time::NEVER, State::Settled));
         if at < *time {
             self.order.remove(&(std::mem::replace(time, at), key.clone()));
             self.order.insert((at, key));
         }
+    }
+
+    /// Makes all keys due that wait for this node's turn.
+    pub(super) fn hasten_uncarried(&mut self, now: Time) {
+        for (key, (_, state)) in self.keys.clone() {
+            if matches!(state, State::Orphaned { .. } | State::Expired { .. }) {
+                self.hasten(&key, now);
+            }
+        }
+    }
+
+    /// Puts back a key that [`Agenda::pop`] has returned.
+    pub(super) fn postpone(&mut self, key: Arc<str>, state: State, until: Time) {
+        self.orphans += usize::from(matches!(state, State::Orphaned { .. }));
+        self.order.insert((until, key.clone()));
+        let former = self.keys.insert(key, (until, state));
+        debug_assert!(former.is_none(), "a key is off the agenda during its review");
     }
 
     /// When the first key is due.
@@ -28,20 +48,21 @@ impl Agenda {
         self.order.first().map_or(Time::NEVER, |(at, _)| *at)
     }
 
-    /// When a key is due.
-    pub(super) fn time_of(&self, key: &str) -> Option<Time> {
-        self.times.get(key).copied()
+    /// Whether joining nodes must wait for some key.
+    pub(super) fn has_orphans(&self) -> bool {
+        self.orphans > 0
     }
 
-    /// Whether both indexes have the same number of keys.
+    /// Whether the indexes agree on the number of keys.
     pub(super) fn is_consistent(&self) -> bool {
-        self.times.len() == self.order.len()
+        self.keys.len() == self.order.len() && self.orphans <= self.keys.len()
     }
 
-    /// Removes a key that is due.
-    pub(super) fn pop(&mut self, now: Time) -> Option<Arc<str>> {
+    /// Removes a key that is due, and returns it with its state.
+    pub(super) fn pop(&mut self, now: Time) -> Option<(Arc<str>, State)> {
         let (_, key) = (self.next() <= now).then(|| self.order.pop_first())??;
-        self.times.remove(&key);
-        Some(key)
+        let (_, state) = self.keys.remove(&key)?;
+        self.orphans -= usize::from(matches!(state, State::Orphaned { .. }));
+        Some((key, state))
     }
 }

@@ -1,20 +1,23 @@
 //! Shared values: keeps one present member as the carrier of each winning version.
 //!
 //! The store knows the winners. This service publishes one again if its carrier is gone, and
-//! deletes this node's copy if another one is better. docs/protocol/shared.md has the rules.
+//! deletes this node's copy if another one is better. [`handoff`] has that rule, and
+//! docs/protocol/shared.md describes the protocol.
 //!
 //! No frames, because versions are entries. Uses the timer `Shared`. May call membership and the
 //! store.
 
 mod agenda;
 mod doubt;
+mod handoff;
 mod heirs;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use std::time::Duration;
 
 use crate::engine::context::Context;
-use crate::engine::coordination::succession::{Successors, TURN, precedence};
+use crate::engine::coordination::succession::{Successors, precedence};
 use crate::engine::membership::local;
 use crate::engine::timers::Timer;
 use crate::error::{Status, shown};
@@ -24,15 +27,12 @@ use crate::model::{LifeId, MemberStatus, NodeState};
 use crate::store::SetRequest;
 use crate::store::entries::entry::Entry;
 use crate::store::news::News;
-use crate::store::shared::index::{Rank, carried_rank, rank};
+use crate::store::shared::index::{carried_rank, rank};
 use crate::store::shared::mark::Mark;
 use crate::time::Time;
 use agenda::Agenda;
 use doubt::{Absence, Doubt};
-
-/// Time for which a copy stays after its write, even if it is outdated. A host has that long to
-/// begin its wait for a proof of delivery, which the deletion of the copy would satisfy too.
-const LINGER: Duration = Duration::from_secs(5);
+use handoff::{Facts, OwnCopy, Place, State, Step, Winner};
 
 /// Delay before retrying a handoff that ran out of memory. Joining nodes wait for it.
 const MEMORY_RETRY: Duration = Duration::from_secs(1);
@@ -40,17 +40,10 @@ const MEMORY_RETRY: Duration = Duration::from_secs(1);
 /// Maximum number of keys in one look, so that packets and timers do not wait for long.
 const KEYS_MAX: usize = 2048;
 
-/// Maximum number of orphans that one check of the invariants reads.
-const CHECKED_MAX: usize = 64;
-
 /// This node as a carrier.
 #[derive(Debug, Default)]
 pub(crate) struct Carrier {
     agenda: Agenda,
-    /// Keys whose winner has no carrier, and since when.
-    orphans: BTreeMap<Box<str>, Time>,
-    /// The orphans that a joining node must wait for.
-    urgent: BTreeSet<Box<str>>,
     /// The members with copies, and whether each counted as a carrier at the last look.
     carriers: BTreeMap<LifeId, bool>,
     /// Keys with copies of banned members, which count when the ban is lifted.
@@ -132,7 +125,8 @@ impl Carrier {
             return;
         }
         // Only newcomers need it, and each change is a message to all.
-        let has_orphans = (self.is_reviewing || !self.urgent.is_empty()) && heirs::has_newcomer(cx);
+        let has_orphans =
+            (self.is_reviewing || self.agenda.has_orphans()) && heirs::has_newcomer(cx);
         let mark = Mark { doubts: self.doubt.is_some(), has_orphans, history: self.history };
         // Fails only if this node has left or failed, and then it inherits nothing.
         if former.map(|former| Mark { history: self.published_history, ..former }) != Some(mark) {
@@ -162,7 +156,7 @@ impl Carrier {
         if self.doubt.take_if(|doubt| !doubt.has_witness(cx)).is_some() {
             self.review_all(cx);
         }
-        self.orphans.keys().for_each(|key| self.agenda.hasten(key, cx.now));
+        self.agenda.hasten_uncarried(cx.now);
         self.look(cx, &mut Look { awaited: Some(0), heirs: None, is_last: true }, usize::MAX);
     }
 
@@ -178,17 +172,12 @@ impl Carrier {
         }
     }
 
-    /// Checks the agenda, the orphans and the timer. For the simulator.
+    /// Checks the agenda and the timer. For the simulator.
     pub(crate) fn check_invariants(&self, cx: &Context) -> Result<(), String> {
-        let is_planned = |key: &str| self.agenda.time_of(key).is_some();
         let broken = if !self.agenda.is_consistent() {
             "the indexes of the agenda differ"
         } else if cx.timers.get(Timer::Shared) > self.agenda.next().max(cx.now) {
             "a key is due before the timer"
-        } else if !self.orphans.keys().take(CHECKED_MAX).all(|key| is_planned(key)) {
-            "an orphan has no turn planned"
-        } else if !self.urgent.iter().take(CHECKED_MAX).all(|key| self.orphans.contains_key(key)) {
-            "joining nodes wait for a key that is not an orphan"
         } else {
             return Ok(());
         };
@@ -242,8 +231,8 @@ impl Carrier {
         }
         let decision = self.settle_doubt(cx);
         for _ in 0..most {
-            let Some(key) = self.agenda.pop(cx.now) else { break };
-            self.look_at(cx, look, &key);
+            let Some((key, previous)) = self.agenda.pop(cx.now) else { break };
+            self.review(cx, look, key, previous);
         }
         self.is_reviewing &= self.agenda.next() <= cx.now;
         self.announce(cx);
@@ -276,17 +265,6 @@ impl Carrier {
         self.doubt.as_ref().is_some_and(|doubt| doubt.covers(cx, version))
     }
 
-    /// Deletes this node's copy of a key that has no winner here. A tombstone that the index had no
-    /// room for first gets time to spread; otherwise the other members would keep the value.
-    fn withdraw(&mut self, cx: &Context, key: &str, own: &Entry) {
-        let due = own.head().received + LINGER;
-        if cx.now < due && carried_rank(own, cx.now).is_some_and(|(_, _, deleted)| deleted) {
-            self.agenda.hasten(key, due);
-        } else {
-            let _ = cx.store.put_down(cx.now, own);
-        }
-    }
-
     /// The copies of a key that carriers have.
     fn present_copies(&mut self, cx: &Context, key: &str) -> Vec<Entry> {
         let mut copies = cx.store.shared_copies(key);
@@ -302,89 +280,85 @@ impl Carrier {
         copies
     }
 
-    fn look_at(&mut self, cx: &mut Context, look: &mut Look, key: &str) {
-        let (now, me) = (cx.now, cx.me());
+    /// Applies the handoff rule to one key.
+    fn review(&mut self, cx: &mut Context, look: &mut Look, key: Arc<str>, previous: State) {
+        let (facts, own) = self.facts(cx, look, &key, previous);
+        let state = handoff::classify(&facts);
+        let place = || Place {
+            delay: look.heirs.get_or_insert_with(|| heirs::successors(cx)).wait(cx, &key),
+            was_carrier: cx.store.entry(&shared_key(&key), cx.me()).is_some(),
+            is_leaving: look.is_last,
+        };
+        match handoff::decide(cx.now, state, place) {
+            Step::Keep => {}
+            Step::Wait { until } => self.agenda.postpone(key, state, until),
+            Step::Republish => {
+                debug_assert!(can_write(cx), "only a synced member that stays republishes");
+                let (why, retry_state) = match state {
+                    State::Restored => {
+                        ("this node's file has a newer version", State::Orphaned { since: cx.now })
+                    }
+                    _ => ("no present member carries it", state),
+                };
+                if carry(cx, &key, why) == Handoff::OutOfMemory {
+                    self.agenda.postpone(key, retry_state, cx.now + MEMORY_RETRY);
+                }
+            }
+            Step::Release => {
+                let winner = facts.winner.map(|winner| winner.rank);
+                debug_assert!(facts.carried >= winner, "a copy goes only if another carries it");
+                cx.log(Level::Debug, || format!("handoff: released the copy of {}", shown(&key)));
+                // Fails only if this node has left or failed, and then nobody counts its copies.
+                let _ = own.map(|own| cx.store.put_down(cx.now, &own));
+            }
+        }
+    }
+
+    /// The facts about a key, and this node's copy of it.
+    fn facts(
+        &mut self,
+        cx: &Context,
+        look: &Look,
+        key: &str,
+        previous: State,
+    ) -> (Facts, Option<Entry>) {
+        let now = cx.now;
         let copies = self.present_copies(cx, key);
-        let is_own = |copy: &&Entry| copy.head().life.nonce == me;
-        // Those of a member whose ban is lifted have not counted yet.
+        let is_own = |copy: &Entry| copy.head().life.nonce == cx.me();
+        // The copies of a member whose ban is lifted have not counted yet.
         for copy in copies.iter().filter(|c| !is_own(c) && carried_rank(c, now).is_some()) {
             cx.store.take_in(now, copy);
         }
         let winner = cx.store.shared_version(key).filter(|winner| !self.is_doubted(cx, winner));
-        let (own, orphaned) = (copies.iter().find(is_own), self.orphans.remove(key));
-        let was_urgent = self.urgent.remove(key);
-        let Some(winner) = winner else {
-            return own.into_iter().for_each(|own| self.withdraw(cx, key, own));
-        };
-        if !can_write(cx) {
-            return;
-        }
-        let standing = |copy: &&Entry| {
+        let own = copies.iter().find(|copy| is_own(copy));
+        let best = copies.iter().max_by_key(|copy| {
             let life = &copy.head().life;
             (carried_rank(copy, now), precedence(key, &life.id, life.nonce))
-        };
-        let best = copies.iter().max_by_key(standing);
+        });
         let carried = best.and_then(|best| carried_rank(best, now));
-        if carried < Some(rank(&winner)) {
-            // No successor would take its turn, and members serve outdated state meanwhile.
-            let is_outdated = match carried {
-                Some((stamp, ..)) => stamp < winner.seq(),
-                None => self.is_reviewing && !winner.head().deleted,
-            };
-            if is_outdated && cx.store.has_restored_shared() && !is_published(cx, &winner) {
-                if carry(cx, key, "this node's file has a newer version") == Handoff::OutOfMemory {
-                    self.postpone(key, (now, true), now + MEMORY_RETRY);
-                }
-                return;
-            }
-            // A review finds the versions whose carrier has departed.
-            let is_urgent = was_urgent
-                || self.is_reviewing && orphaned.is_none()
-                || !is_plain_expiry(cx, &winner, carried);
-            if !is_urgent && !winner.head().deleted {
-                return; // its expiry causes the next look
-            }
-            return self.inherit(cx, look, key, (orphaned.unwrap_or(now), is_urgent));
-        }
-        let Some(own) = own.filter(|_| !best.is_some_and(|best| is_own(&best))) else { return };
         // An outdated copy must be gone long before the deletion that replaces it is forgotten.
-        let is_awaited = look.awaited.is_some_and(|seq| seq <= own.seq())
-            && now < winner.head().received + cx.settings.record_time() / 2;
-        let due = if is_awaited { now } else { own.head().received } + LINGER;
-        if now < due {
-            self.agenda.hasten(key, due);
-        } else {
-            debug_assert!(carried >= Some(rank(&winner)), "a copy goes only if another carries it");
-            cx.log(Level::Debug, || format!("handoff: another member carries {}", shown(key)));
-            // Fails only if this node has left or failed, and then nobody counts its copies.
-            let _ = cx.store.put_down(now, own);
-        }
-    }
-
-    /// Carries a winner that nobody has carried `since` then, if it is this node's turn.
-    fn inherit(&mut self, cx: &mut Context, look: &mut Look, key: &str, orphan: (Time, bool)) {
-        let (since, is_urgent) = orphan;
-        debug_assert!(can_write(cx), "only a synced member that stays inherits shared values");
-        debug_assert!(since <= cx.now, "a value became an orphan in the past");
-        let mut turn = || look.heirs.get_or_insert_with(|| heirs::successors(cx)).wait(cx, key);
-        // The carrier of an expired value publishes its tombstone first. Otherwise one member's
-        // expiring values would keep all members writing, and no joining node would ever be equal.
-        let due = match (is_urgent, cx.store.entry(&shared_key(key), cx.me())) {
-            (true, _) => since + turn(),
-            (false, Some(_)) => since,
-            (false, None) => since + TURN + turn(),
+        let is_recent = |one: &Entry| now < one.head().received + cx.settings.record_time() / 2;
+        let awaited = look.awaited.filter(|_| winner.as_ref().is_some_and(is_recent));
+        let facts = Facts {
+            now,
+            previous,
+            winner: winner.map(|winner| Winner {
+                rank: rank(&winner),
+                expires: winner.head().expires,
+                is_published: carried == Some(rank(&winner)) || is_published(cx, &winner),
+            }),
+            carried,
+            own: own.map(|own| OwnCopy {
+                written: own.head().received,
+                is_tombstone: carried_rank(own, now).is_some_and(|(_, _, deleted)| deleted),
+                is_best: best.is_some_and(is_own),
+                is_awaited: awaited.is_some_and(|seq| seq <= own.seq()),
+            }),
+            can_write: can_write(cx),
+            is_reviewing: self.is_reviewing,
+            has_restored: cx.store.has_restored_shared(),
         };
-        if cx.now < due && !look.is_last {
-            self.postpone(key, orphan, due);
-        } else if carry(cx, key, "no present member carries it") == Handoff::OutOfMemory {
-            self.postpone(key, orphan, cx.now + MEMORY_RETRY);
-        }
-    }
-
-    fn postpone(&mut self, key: &str, (since, is_urgent): (Time, bool), due: Time) {
-        self.orphans.insert(key.into(), since);
-        self.urgent.extend(is_urgent.then(|| key.into()));
-        self.agenda.hasten(key, due);
+        (facts, own.cloned())
     }
 }
 
@@ -413,16 +387,6 @@ fn carry(cx: &mut Context, key: &str, why: &str) -> Handoff {
             Handoff::Refused
         }
     }
-}
-
-/// Whether a winner lacks a carrier only because its value expires. A joining node reads the same
-/// without it, so it need not wait. `carried`: the rank of the best present copy.
-fn is_plain_expiry(cx: &Context, winner: &Entry, carried: Option<Rank>) -> bool {
-    let is_same_write = |(stamp, writer, _): Rank| (stamp, writer, true) == rank(winner);
-    // The carrier deletes its copy when the value expires there, which may be a little earlier.
-    (winner.head().deleted || winner.head().expires <= cx.now + TURN)
-        && carried.is_none_or(is_same_write)
-        && !is_published(cx, winner)
 }
 
 /// Whether any member, present or departed, has a copy of this version.
