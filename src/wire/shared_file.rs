@@ -85,9 +85,11 @@ impl Record {
         (self.stamp, LifeId(self.writer_nonce), self.deleted)
     }
 
-    /// Turns the value into a tombstone if it has expired at the Unix time `wall_ms`.
+    /// Turns the value into a tombstone if it has expired at the Unix time `wall_ms`. See
+    /// [`rank_if_expired`] for its rank.
     pub(crate) fn expire(&mut self, wall_ms: u64) {
         if (1..=wall_ms).contains(&self.expires_ms) {
+            self.writer_nonce = rank_if_expired(self.rank()).1.0;
             (self.deleted, self.type_url, self.value) = (true, String::new(), Vec::new());
             self.written_ms = std::mem::take(&mut self.expires_ms);
         }
@@ -100,6 +102,16 @@ impl Record {
             && self.type_url.len() <= TYPE_URL_MAX
             && !self.type_url.contains('\0')
     }
+}
+
+/// The rank of the tombstone for a value that has expired in a file: directly below the value.
+///
+/// That expiry relies on the wall clock. Suppose that A loads its file with a clock that is two
+/// hours ahead, while B still has the value. A's tombstone must lose to B's copy, but still beat
+/// every earlier write, which an older file on C may hold.
+pub(crate) fn rank_if_expired(value: (u64, LifeId, bool)) -> (u64, LifeId, bool) {
+    let (stamp, writer, _) = value;
+    (stamp, LifeId(writer.0.saturating_sub(1)), true)
 }
 
 /// Why bytes cannot be decoded.

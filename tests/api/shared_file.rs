@@ -64,6 +64,19 @@ fn golden_file_opens_and_encodes_to_the_same_bytes() {
 }
 
 #[test]
+fn value_that_expired_in_the_file_is_removed_from_it() {
+    let (path, config) = prepare("expired");
+    fs::write(&path, golden()).unwrap();
+    assert!(saved_keys(&path).contains(&"expired".to_owned()));
+    let nodes = [(); 2].map(|()| Node::open(&config).unwrap());
+    for node in nodes {
+        node.wait_saved(LONG).unwrap();
+        assert_eq!(close(node), [""; 0]);
+    }
+    assert_eq!(saved_keys(&path), ["bytes", "default", "expiring", "flag"]);
+}
+
+#[test]
 fn close_and_leave_save_values_deletions_and_ttls() {
     let (path, config) = prepare("restart");
     let node = Node::open(&config).unwrap();

@@ -5,7 +5,7 @@ use crate::error::Result;
 use crate::model::keys::{SHARED_PREFIX, shared_key};
 use crate::model::{Life, LifeRef, MemberId};
 use crate::store::Store;
-use crate::store::entries::entry::Entry;
+use crate::store::entries::entry::{Entry, EntryHead};
 use crate::store::shared::draft::Draft;
 use crate::store::shared::index::{Rank, carried_rank, is_placeholder, rank, yields_to};
 use crate::store::shared::{Changes, tombstones};
@@ -69,7 +69,7 @@ impl Store {
         }
         let version = match self.read_version(now, key, entry) {
             Ok(Some(version)) => version,
-            Ok(None) => return,
+            Ok(None) => return self.correct_loaded_ttl(now, key, entry),
             Err(Malformed) => return self.shared.changes.lock().malformed += 1,
         };
         let room = self.settings().max_shared_size.saturating_mul(SLACK);
@@ -83,6 +83,33 @@ impl Store {
         }
         self.shared.changes.lock().refused += 1;
         self.put_placeholder(&mut index, now, key, (version.seq(), &version.head().life));
+    }
+
+    /// Lets a loaded value live as long as a member's copy of it. If this node's clock is ahead,
+    /// the value would otherwise expire early here, and its tombstone would delete it everywhere.
+    fn correct_loaded_ttl(&self, now: Time, key: &str, copy: &Entry) {
+        if !self.shared.index.read().loaded_ttls.contains(key) {
+            return;
+        }
+        let mut index = self.shared.index.write();
+        let Some(loaded) = index.get(key) else { return };
+        let (head, live) = (loaded.head(), copy.head());
+        if carried_rank(copy, now) != Some(rank(loaded)) || live.expires <= head.expires {
+            return;
+        }
+        let head = EntryHead {
+            life: head.life.clone(),
+            type_url: head.type_url.clone(),
+            origin: live.origin,
+            expires: live.expires,
+            ..*head
+        };
+        let corrected = Entry::new(head, key, loaded.value());
+        if self.entry(copy.key(), self.own).is_some_and(|own| own.is_visible(now)) {
+            // Joining nodes would get the early expiry from this node's copy.
+            let _ = self.publish_version(live.written().min(now), &corrected);
+        }
+        index.put(corrected);
     }
 
     pub(super) fn report_forgotten(&self, now: Time, former: Option<Entry>) {

@@ -77,6 +77,8 @@ pub(in crate::store) struct Index {
     ends: BTreeSet<(Time, Arc<str>)>,
     /// The deleted keys, by stamp.
     tombstones: BTreeSet<(u64, Arc<str>)>,
+    /// The keys whose expiry was computed from a file, by a wall clock that may be wrong.
+    pub(super) loaded_ttls: BTreeSet<Box<str>>,
     bytes: usize,
     tombstone_bytes: usize,
     placeholders: usize,
@@ -150,6 +152,7 @@ impl Index {
             self.tombstone_bytes -= size(&old);
             self.placeholders -= usize::from(is_placeholder(&old));
         }
+        self.loaded_ttls.remove(&*key);
         self.ends.remove(&(old.head().expires, key));
         self.bytes -= size(&old);
         Some(old)

@@ -13,7 +13,7 @@ use crate::store::shared::draft::Draft;
 use crate::store::shared::index::{Index, OVERHEAD, Rank, is_placeholder, yields_to};
 use crate::store::shared::tombstones;
 use crate::time::Time;
-use crate::wire::shared_file::{Limits, Record};
+use crate::wire::shared_file::{Limits, Record, rank_if_expired};
 
 /// Size in bytes of a record, as `max_shared_size` counts it.
 fn size(record: &Record) -> usize {
@@ -85,7 +85,7 @@ impl Baseline {
         let is_missing = |key: &str, rank: &Rank| {
             let (stamp, _, is_deleted) = *rank;
             match saved.binary_search_by(|record| record.key.as_str().cmp(key)) {
-                Ok(at) => saved[at].rank() < *rank,
+                Ok(at) => saved[at].rank() < *rank && saved[at].rank() != rank_if_expired(*rank),
                 Err(_) => !is_deleted || stamp_max < Some(stamp),
             }
         };
@@ -102,8 +102,11 @@ pub(crate) fn merge(
     settings: &Settings,
 ) -> (Vec<Record>, bool) {
     let count = saved.len();
-    let is_held = |record: &Record| held.binary_search_by(|one| one.key.cmp(&record.key)).is_ok();
-    saved.retain(|record| is_held(record) || !baseline.covers(record));
+    saved.retain(|record| match held.binary_search_by(|one| one.key.cmp(&record.key)) {
+        // A value that had expired when it was loaded outranks its tombstone, but must go.
+        Ok(at) => record.deleted || held[at].rank() != rank_if_expired(record.rank()),
+        Err(_) => !baseline.covers(record),
+    });
     let mut all: Vec<(Record, bool)> = saved.into_iter().map(|record| (record, false)).collect();
     all.extend(held.into_iter().map(|record| (record, true)));
     // The sort is stable, so the record of the file stays if both have the same version.
@@ -165,6 +168,9 @@ impl Store {
                 expires,
             };
             self.put_shared(&mut index, &self.version_of(now, draft));
+            if !record.deleted && expires != Time::NEVER {
+                index.loaded_ttls.insert(record.key.as_str().into());
+            }
             // Otherwise the engine reviews all keys when the node becomes synced.
             if !self.is_hiding_shared() {
                 self.note_shared(&record.key);

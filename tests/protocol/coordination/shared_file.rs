@@ -313,3 +313,60 @@ fn expired_and_deleted_keys_never_block_a_write_or_return() {
         }
     }
 }
+
+/// Node 0 shares two values. Returns their file as it looks to a clock that is 200 s ahead.
+fn disk_for_a_fast_clock(world: &mut World) -> Disk {
+    // Its seed is the address of node 2, which starts later.
+    let seeds = vec!["10.0.0.0:4000".into(), "10.0.0.2:4000".into()];
+    world.spawn(Start { id: "writer".into(), seeds, ..Start::default() }, |_| ());
+    world.run(11 * SECOND);
+    write(world, 0, "short", Some((b"1", Some(100 * SECOND)))).unwrap();
+    write(world, 0, "long", Some((b"1", Some(300 * SECOND)))).unwrap();
+    let mut disk = world.disk(0);
+    for record in &mut disk {
+        record.written_ms -= 200_000;
+        record.expires_ms -= 200_000;
+    }
+    disk
+}
+
+#[test]
+fn live_copy_beats_an_expiry_that_was_computed_at_load() {
+    for seed in seeds(8) {
+        let mut world = World::new(seed, Network::default());
+        let context = format!("seed {seed}");
+        let disk = disk_for_a_fast_clock(&mut world);
+        // Without seeds, the node publishes its file before it meets the writer.
+        let seeds = Vec::from_iter((seed % 2 == 0).then(|| world.nodes[0].address.to_string()));
+        let fast = Start { id: format!("fast{seed}"), seeds, ..Start::default() };
+        world.start("reader", &[0], |_| ());
+        world.run(10 * SECOND);
+        world.spawn_from_disk(fast, disk, |_| ());
+        world.run(20 * SECOND);
+        assert_all_read(&context, &world, "long=1 short=1");
+        world.kill(0);
+        world.start("late", &[2], |_| ());
+        world.run(265 * SECOND);
+        assert_all_read(&context, &world, "long=1");
+        world.run(10 * SECOND);
+        assert_all_read(&context, &world, "");
+    }
+}
+
+#[test]
+fn value_that_expired_in_a_file_still_replaces_earlier_writes() {
+    let mut world = World::new(0, Network::default());
+    let newer = disk_for_a_fast_clock(&mut world);
+    world.kill(0);
+    let mut older = newer.clone();
+    for record in &mut older {
+        record.stamp -= 1;
+        record.writer_nonce = u64::MAX;
+        record.expires_ms = 0;
+    }
+    for disk in [older, newer] {
+        start(&mut world, disk);
+        world.run(5 * SECOND);
+    }
+    assert_all_read("after both files", &world, "long=1");
+}

@@ -47,7 +47,7 @@ pub(super) struct Winner {
 pub(super) struct OwnCopy {
     pub written: Time,
     pub is_tombstone: bool,
-    /// No other present member has a higher version, or the same version and precedence.
+    /// No other present member's copy can replace it.
     pub is_best: bool,
     /// The application is waiting for its acknowledgement.
     pub is_awaited: bool,

@@ -37,6 +37,9 @@ use handoff::{Facts, OwnCopy, Place, State, Step, Winner};
 /// Delay before retrying a handoff that ran out of memory. Joining nodes wait for it.
 const MEMORY_RETRY: Duration = Duration::from_secs(1);
 
+/// Difference between the expiry times of two copies that network delays can explain.
+const EXPIRY_TOLERANCE: Duration = Duration::from_secs(1);
+
 /// Maximum number of keys in one look, so that packets and timers do not wait for long.
 const KEYS_MAX: usize = 2048;
 
@@ -351,7 +354,7 @@ impl Carrier {
             own: own.map(|own| OwnCopy {
                 written: own.head().received,
                 is_tombstone: carried_rank(own, now).is_some_and(|(_, _, deleted)| deleted),
-                is_best: best.is_some_and(is_own),
+                is_best: best.is_some_and(|best| is_own(best) || outlives(now, own, best)),
                 is_awaited: awaited.is_some_and(|seq| seq <= own.seq()),
             }),
             can_write: can_write(cx),
@@ -387,6 +390,15 @@ fn carry(cx: &mut Context, key: &str, why: &str) -> Handoff {
             Handoff::Refused
         }
     }
+}
+
+/// Whether `other` has the same value as `own`, but expires sooner. Its carrier may have loaded it
+/// with a clock that is ahead, and needs `own` to correct that.
+fn outlives(now: Time, own: &Entry, other: &Entry) -> bool {
+    let value = carried_rank(own, now).filter(|(_, _, is_deleted)| !is_deleted);
+    own.head().expires.since(other.head().expires) > EXPIRY_TOLERANCE
+        && value.is_some()
+        && value == carried_rank(other, now)
 }
 
 /// Whether any member, present or departed, has a copy of this version.
