@@ -13,11 +13,11 @@ use tokio::time;
 
 use crate::engine::drain::Io;
 use crate::engine::{Path, Reached, Remembered, SendFailure};
+use crate::model::LifeId;
 use crate::runtime::host::{clock, interfaces};
 use crate::runtime::net::echo::echo;
 use crate::runtime::net::inbox::Input;
 use crate::runtime::net::lan::{self, Lan};
-use crate::runtime::net::other_port;
 use crate::runtime::net::seeds::{Finder, Found};
 use crate::runtime::net::sidecar::Sidecar;
 use crate::runtime::net::socket::is_too_big;
@@ -25,6 +25,8 @@ use crate::runtime::net::stats::Stats;
 use crate::runtime::net::stream::{Greeted, Uploads, greet, reach};
 use crate::runtime::net::tasks::Tasks;
 use crate::runtime::net::udp::Udp;
+use crate::runtime::net::{other_port, port_label};
+use crate::wire::packet;
 
 /// Time for which a process that has accepted a connection may show that it is another one: as long
 /// as the connection was allowed to take, within these limits. Short, because a member with too
@@ -219,6 +221,11 @@ impl Io for Net {
                 .await;
             if found.is_err() && time::timeout(SEARCH_TIMEOUT, search).await == Ok(true) {
                 report(connected(Reached::Proxy)).await;
+            }
+            // A paused node cannot close the connection itself. Members are not judged by a label.
+            let to_anyone = packet::head_of(&greeting).filter(|head| head.target == LifeId::NONE);
+            if to_anyone.is_some_and(|head| port_label::is_of_other_cluster(to, head.cluster)) {
+                return report(connected(Reached::Other)).await;
             }
             let timeout = timeout.clamp(GREETING_TIMEOUT_MIN, GREETING_TIMEOUT_MAX);
             let input = match greet(connection, &greeting, timeout).await {

@@ -20,6 +20,7 @@ use crate::runtime::host::{clock, floats, pool, signals};
 use crate::runtime::net::advertise::AddressPolicy;
 use crate::runtime::net::inbox::{INBOX, Input};
 use crate::runtime::net::io::Net;
+use crate::runtime::net::port_label::PortLabel;
 use crate::runtime::net::seeds::Finder;
 use crate::runtime::net::socket::{self, AddressMap, Bound};
 use crate::runtime::net::stats::Stats;
@@ -166,6 +167,7 @@ fn network(
         )
         .caused_by(e)
     };
+    label_port(settings, bound.local, &tasks);
     let finder = Arc::new(Finder::new(settings.seed_ports(), bound.family, bound.local.port()));
     let [udp_guard, tcp_guard] = bound.guards;
     let udp = Arc::new(Udp::new(bound.udp, udp_guard, map.clone(), seat).map_err(failed)?);
@@ -178,6 +180,19 @@ fn network(
     let net =
         Net { udp, uploads, tasks, inbox, stats, finder, sidecar, beacons, remembered, pending };
     Ok((net, listener, incoming))
+}
+
+/// Labels a fixed port until the node ends. Without a label, backplanes only wait longer.
+fn label_port(settings: &Settings, local: SocketAddr, tasks: &Tasks) {
+    let clusters = settings.cluster_names().map(packet::cluster_tag);
+    if settings.bind_ports().is_some()
+        && let Ok(label) = PortLabel::new(local, clusters)
+    {
+        tasks.spawn(async move {
+            let _label = label;
+            std::future::pending().await
+        });
+    }
 }
 
 /// Starts to receive messages on streams.

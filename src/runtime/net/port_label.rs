@@ -1,0 +1,91 @@
+//! Tells the processes of one host which cluster a port belongs to, even while its owner is paused.
+//!
+//! A backplane waits for a paused process in its port range, because that may be its own worker.
+//! So a node binds Unix sockets whose names say "this port has a label" and "this port belongs to
+//! this cluster". They carry no data. The kernel confirms a name without waking its owner, and
+//! releases it when the owner ends. A port without a label may belong to any cluster.
+
+use std::io;
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
+use std::path::PathBuf;
+
+use socket2::{Domain, SockAddr, Socket, Type};
+use xxhash_rust::xxh3::xxh3_64;
+
+use crate::runtime::host::fork::{self, FdGuard};
+use crate::runtime::host::interfaces;
+
+/// Linux has abstract names, which need no file and have the scope of ports: a network namespace.
+const HAS_ABSTRACT_NAMES: bool = cfg!(target_os = "linux");
+
+/// The label of this node's port. It lasts until it is dropped.
+#[derive(Debug)]
+pub(crate) struct PortLabel {
+    _sockets: Vec<(Socket, FdGuard)>,
+}
+
+impl PortLabel {
+    /// Labels the address that this node has bound with the tags of its cluster names. Fails on
+    /// Windows, which has no Unix datagram sockets.
+    pub(crate) fn new(bound: SocketAddr, clusters: impl Iterator<Item = u32>) -> io::Result<Self> {
+        let mut sockets = Vec::new();
+        // The name without a cluster comes last and goes first, so a partial label is never read.
+        for cluster in clusters.map(Some).chain([None]) {
+            let name = name(bound.ip(), bound.port(), cluster);
+            let (guard, socket) = fork::guarded(new_socket)?;
+            if !HAS_ABSTRACT_NAMES {
+                // This node has the port, so the file is a former owner's.
+                let _ = std::fs::remove_file(&name);
+            }
+            socket.bind(&SockAddr::unix(name)?)?;
+            sockets.insert(0, (socket, guard));
+        }
+        Ok(PortLabel { _sockets: sockets })
+    }
+}
+
+/// Whether `address` is on this host, and its label lacks the cluster with this tag.
+pub(super) fn is_of_other_cluster(address: SocketAddr, cluster: u32) -> bool {
+    let is_foreign = |ip| {
+        let connect = |tag| new_socket()?.connect(&SockAddr::unix(name(ip, address.port(), tag))?);
+        let is_unbound = |error: io::Error| {
+            matches!(error.kind(), io::ErrorKind::ConnectionRefused | io::ErrorKind::NotFound)
+        };
+        connect(None).is_ok() && connect(Some(cluster)).is_err_and(is_unbound)
+    };
+    let ip = address.ip();
+    let is_local = || ip.is_loopback() || interfaces::addresses().iter().any(|own| own.ip == ip);
+    is_foreign(ip) || is_foreign(Ipv4Addr::UNSPECIFIED.into()) && is_local()
+}
+
+fn new_socket() -> io::Result<Socket> {
+    Socket::new(Domain::UNIX, Type::DGRAM, None)
+}
+
+/// Other releases read these names. They are hashed because a socket's path is about 100 bytes.
+fn name(ip: IpAddr, port: u16, cluster: Option<u32>) -> PathBuf {
+    let host = if ip.is_unspecified() { String::new() } else { ip.to_string() };
+    let cluster = cluster.map_or_else(String::new, |tag| tag.to_string());
+    let hash = xxh3_64(format!("{host}/{cluster}").as_bytes());
+    let name = format!("cluster-gossip-{port}-{hash:016x}");
+    if HAS_ABSTRACT_NAMES { format!("\0{name}").into() } else { std::env::temp_dir().join(name) }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    #[cfg(unix)]
+    fn only_a_label_without_the_cluster_makes_a_local_port_foreign() {
+        use super::*;
+
+        let owner = std::net::UdpSocket::bind("127.0.0.1:0").unwrap();
+        let local = owner.local_addr().unwrap();
+        let with_ip = |ip: &str| SocketAddr::new(ip.parse().unwrap(), local.port());
+        assert!(!is_of_other_cluster(local, 3));
+        for bound in [local, with_ip("::")] {
+            let _label = PortLabel::new(bound, [1, 2].into_iter()).unwrap();
+            assert_eq!([1, 2, 3].map(|tag| is_of_other_cluster(local, tag)), [false, false, true]);
+            assert!(!is_of_other_cluster(with_ip("192.0.2.1"), 3));
+        }
+    }
+}
