@@ -15,6 +15,9 @@ const TAG: &str = "cluster.undelivered";
 /// The value if the list does not fit into a record. Every listener then gets a gap.
 const EVERYONE: &str = "*";
 
+/// Maximum length in bytes of a tag's value, whose length prefix is one byte.
+const VALUE_MAX: usize = u8::MAX as usize;
+
 fn prefix(receiver: LifeId) -> String {
     format!("{:x}:", receiver.0 as u32)
 }
@@ -35,7 +38,10 @@ pub(super) fn add_tag(
         if list.is_empty() {
             return None;
         }
-        if let Some(tags) = with_tag(tags, TAG, &list.join(" ")) {
+        let value = list.join(" ");
+        if value.len() <= VALUE_MAX
+            && let Some(tags) = with_tag(tags, TAG, &value)
+        {
             return Some(tags);
         }
     }
@@ -68,7 +74,7 @@ mod tests {
 
     #[test]
     fn skipped_members_are_listed_only_if_they_fit() {
-        for (count, expected) in [(2, Some(u64::MAX)), (500, None)] {
+        for (count, expected) in [(2, Some(u64::MAX)), (15, None), (500, None)] {
             let skipped: Vec<LifeId> = (1..count).map(LifeId).collect();
             let tags = add_tag(&Tags::new(), [(LifeId(777), 9)].into_iter(), &skipped).unwrap();
             assert_eq!([1, 777].map(|life| end_for(&tags, LifeId(life))), [expected, Some(9)]);
