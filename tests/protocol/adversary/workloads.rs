@@ -3,6 +3,7 @@
 use gossip_sim::faults::adversary::{Adversary, Report};
 use gossip_sim::faults::{Fault, OPERATIONS, Workload};
 use gossip_sim::run::SECOND;
+use gossip_sim::world::REGISTRY;
 
 use crate::adversary::{adversary, reports};
 
@@ -168,4 +169,12 @@ fn value_spreads_in_time_without_rumors_and_with_a_fanout_of_one() {
     let (members, time, faults, only) = (12, 2 * SECOND, 1, vec![Fault::HotKey]);
     let how = Adversary { members, time, faults, only, settings, ..Adversary::default() };
     adversary(0..4, |_| how.clone());
+}
+
+#[test]
+#[ignore = "slow"]
+fn elections_with_a_registry_survive_any_lost_hosts() {
+    let settings = vec![("registry".to_owned(), REGISTRY.to_owned())];
+    let how = Adversary { settings, ..focused(Workload::Leases, 5, &[]) };
+    assert_terms_were_checked(&reports(0..200, |seed| how.swarm(seed)), 10);
 }

@@ -14,7 +14,7 @@ pub enum Voter {
     /// The same, but before another voter vanished, which may have been its delegate.
     LeftBeforeLoss,
     /// It has stopped unannounced, but the others can find that out: its host refuses connections,
-    /// it is banned, or another member has its ID.
+    /// it is banned, another member has its ID, or the registry has dropped it.
     Crashed,
     /// Its address is silent.
     Vanished,

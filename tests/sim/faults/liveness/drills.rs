@@ -62,6 +62,10 @@ pub struct HostDrill {
 #[derive(Clone, Copy, Debug)]
 pub enum Drill {
     LoseHost(HostDrill),
+    /// All hosts but this many are lost, which only a cluster with a registry survives.
+    LoseMostHosts {
+        survivors: usize,
+    },
     /// A listener is paused. After `delay`, a publisher sends for a second, and then leaves.
     LeaveDuringPause {
         pause: Duration,
@@ -117,6 +121,10 @@ impl Run<'_> {
                 Workload::Shared | Workload::Roster | Workload::Bans => {}
             }
         }
+        let has_registry = self.world.nodes.iter().all(|node| node.settings.has_registry());
+        if has_registry && self.workloads.election.is_some() && rng.random_bool(0.5) {
+            return Some(Drill::LoseMostHosts { survivors: rng.random_range(1..HOSTS_MIN) });
+        }
         drills.choose(rng).copied()
     }
 
@@ -129,6 +137,7 @@ impl Run<'_> {
         self.world.log(format_args!("liveness: {drill:?}"));
         match drill {
             Drill::LoseHost(drill) => self.lose_one_host(drill)?,
+            Drill::LoseMostHosts { survivors } => self.lose_most_hosts(survivors)?,
             Drill::LeaveDuringPause { pause, delay } => self.leave_during_pause(pause, delay)?,
             Drill::CutOffListener { seconds } => self.cut_off_listener(seconds)?,
             Drill::SaturateUplink { bytes_per_second } => self.saturate_uplink(bytes_per_second)?,
@@ -215,6 +224,18 @@ impl Run<'_> {
         for node in std::mem::take(&mut self.workloads.job_callers) {
             self.world.cancel_job(node);
         }
+        Ok(())
+    }
+
+    fn lose_most_hosts(&mut self, survivors: usize) -> Result<(), String> {
+        self.settle_elections(false)?;
+        let mut members = self.world.members();
+        members.shuffle(&mut self.world.rng);
+        let watch = ElectionWatch::new(&self.world);
+        members.iter().skip(survivors).for_each(|node| self.world.lose_host(*node));
+        self.require_progress(self.world.now + recovery_time(&self.world), watch)?;
+        self.name();
+        members.iter().skip(survivors).for_each(|_| _ = self.join());
         Ok(())
     }
 

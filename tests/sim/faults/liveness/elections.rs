@@ -124,6 +124,8 @@ fn describe_voter(world: &World, life: LifeId, survivors: &BTreeSet<usize>) -> V
         Voter::Running
     } else if node.running() || is_replaced {
         Voter::Crashed
+    } else if is_silent && node.settings.has_registry() {
+        Voter::Crashed
     } else if is_silent {
         Voter::Vanished
     } else if node.store.leave_result() == Some(true) {
