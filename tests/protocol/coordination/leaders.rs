@@ -190,20 +190,26 @@ fn without_a_quorum_the_incumbent_outlasts_an_isolated_follower_in_a_higher_term
     }
 }
 
-/// The follower's claim that the leader is dead can reach the third member before the refutation.
+/// The incumbent starts a higher term when the partition heals. Even if its writes arrive one by
+/// one, nobody may find the election vacant in between.
 #[test]
-fn without_a_quorum_the_incumbent_stays_if_a_partition_heals_as_it_is_declared_dead() {
-    for seed in seeds(12) {
-        let (mut world, leader) = elected(seed, 3, options(0));
-        let follower = (leader + 1 + seed as usize % 2) % 3;
+fn without_a_quorum_only_the_incumbent_starts_a_term_after_a_partition() {
+    for seed in seeds(8) {
+        let mut world = at_rest(seed, Network::default(), 3);
+        // The incumbent is not always the first in turn, so another candidate would claim at once.
+        let leader = seed as usize % 3;
+        let [follower, other] = [1, 2].map(|n| (leader + n) % 3);
+        for node in [leader, follower, other] {
+            world.stand(node, NAME, options(0)).unwrap();
+            world.run(SECOND);
+        }
         world.partition(&[follower]);
         succession(seed, &mut world, leader);
-        world.heal();
-        world.cuts.one_way(follower, leader);
-        world.run(500 * MS);
+        world.net.latency = Latency::exponential(MS, 2 * MS);
         world.heal();
         world.run(5 * SECOND);
         assert_eq!(the_leader(seed, &world), leader, "seed {seed}");
+        assert_eq!(world.sum("terms_begun"), 3, "seed {seed}");
     }
 }
 
