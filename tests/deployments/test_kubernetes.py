@@ -148,7 +148,7 @@ def test_partition_gives_no_second_leader_even_if_the_majority_is_replaced(
     # After a restart, the isolated pod no longer knows that the election exists.
     isolated.container.kill()
     isolated.container.start()
-    nodes.until("it refuses to lead", lambda: isolated.container.lines("must reach most listed"))
+    nodes.until("it refuses to lead", lambda: isolated.container.lines("must reach all listed"))
     assert nodes.leader() not in (None, isolated)
 
 

@@ -29,6 +29,7 @@ impl Engine {
         Demand {
             has_campaigned: self.leases.is_active(),
             lacks_leader: self.leases.count_vacant(&self.cx) > 0,
+            lease_min: self.leases.lease_min(),
             voters: self.leases.all_voters().collect(),
         }
     }

@@ -14,11 +14,12 @@ pub(crate) struct Findings {
     /// For how long no listed member can have been hidden from this node. `None` if one may be
     /// hidden now, or if the last lookup proves nothing.
     pub all_reached_for: Option<Duration>,
-    /// Until when this node reached no majority of the listed members. `NEVER` while that lasts.
-    pub minority_until: Option<Time>,
+    /// Until when this node did not reach every listed member. `NEVER` while that lasts, and until
+    /// the first answer.
+    pub incomplete_until: Option<Time>,
     /// The registry has listed this node, and no longer does.
     pub is_dropped: bool,
-    /// How often the registry has dropped this node.
+    /// How often the registry has dropped this node, or may have done so during a pause.
     pub drops: u64,
     /// When the others would expect this node to know of a drop. It passes only in a process pause.
     pub review_by: Option<Time>,
@@ -43,9 +44,10 @@ impl Findings {
     }
 
     /// Whether this node may start an election of which it knows no voters. A pod that starts
-    /// behind a partition knows none either, but it sees that most listed members are out of reach.
+    /// behind a partition knows none either, but it sees that a listed member is out of reach.
+    /// A majority is not enough: the single hidden member may be the only voter, and lead.
     pub(crate) fn may_bootstrap(&self, now: Time, lease: Duration) -> bool {
-        self.minority_until.is_none_or(|until| until + lease <= now)
+        self.incomplete_until.is_none_or(|until| until + lease <= now)
     }
 
     /// Whether this node was paused for so long that the others may count it as terminated.

@@ -130,6 +130,45 @@ fn pod_that_starts_behind_a_partition_starts_no_second_election() {
 }
 
 #[test]
+fn majority_of_new_pods_behind_a_partition_starts_no_second_election() {
+    for (seed, has_dns) in seeds(2).into_iter().zip([true, false]) {
+        let mut world = deployment(seed, 1);
+        let agent = world.start("agent", &[0], |s| s.registry = REGISTRY.to_owned());
+        world.run(10 * SECOND);
+        world.dns.down = !has_dns;
+        world.partition(&[0]);
+        world.run(LONG);
+        let new = world.start("new", &[agent], |s| s.registry = REGISTRY.to_owned());
+        world.stand(new, NAME, options()).unwrap();
+        world.run(LONG);
+        assert!(world.nodes[new].store.is_synced());
+        assert_eq!(the_leader(seed, &world), 0);
+        world.dns.down = false;
+        world.lose_host(0);
+        succession(seed, &mut world, 0);
+    }
+}
+
+#[test]
+fn leader_that_missed_its_drop_during_a_pause_stays_out() {
+    for (seed, is_listed_again) in seeds(2).into_iter().zip([true, false]) {
+        let mut world = deployment(seed, 2);
+        world.partition(&[0]);
+        world.pause(0, 2 * LONG);
+        omit(&mut world, 0);
+        world.run(LONG);
+        assert_eq!(the_leader(seed, &world), 1);
+        if is_listed_again {
+            list_again(&mut world, 0);
+        } else {
+            world.dns.down = true;
+        }
+        world.run(2 * LONG);
+        assert_eq!(the_leader(seed, &world), 1);
+    }
+}
+
+#[test]
 fn listed_host_without_a_node_does_not_block_the_recovery() {
     for seed in seeds(2) {
         let mut world = deployment(seed, 3);

@@ -46,7 +46,7 @@ impl Fence {
         if registry.is_dropped {
             Some("the registry no longer lists it")
         } else if self.recovered < registry.drops {
-            Some("the registry had dropped it, and it has not reached all listed members since")
+            Some("it was paused or unlisted, and has not reached all listed members since")
         } else if registry.is_outdated(cx.now, peers.lease_max()) {
             Some("it was paused, and must check that the registry still lists it")
         } else {

@@ -118,6 +118,12 @@ impl Leases {
         self.all.values().flat_map(|election| election.voter.machine.voters().iter())
     }
 
+    /// The shortest time for which one of the elections waits before it replaces a voter.
+    pub(crate) fn lease_min(&self) -> Option<Duration> {
+        let leases = self.all.values().map(|election| election.voter.peers.lease_max());
+        leases.filter(|lease| !lease.is_zero()).min()
+    }
+
     /// Counts the unreachable participants with these IDs as terminated.
     pub(crate) fn on_members_retired(&mut self, cx: &Context, ids: &[String]) {
         for election in self.all.values_mut() {

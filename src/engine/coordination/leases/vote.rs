@@ -371,7 +371,7 @@ impl Vote {
         } else if voters.is_empty() && self.awaits_registry(cx, voter) {
             let obstacle = cx.members.registry.obstacle.as_deref();
             let why = obstacle.unwrap_or("the registry has not confirmed that yet");
-            format!("a new election must reach most listed members; {why}")
+            format!("a new election must reach all listed members; {why}")
         } else {
             "it is waiting for votes, or for another lease to expire".to_owned()
         }

@@ -70,10 +70,9 @@ impl Coverage {
                 self.gaps.insert(*endpoint, former.remove(endpoint).unwrap_or(new));
             }
         }
-        // This node counts even if it is not listed yet.
-        let is_minority = self.hidden(now).count() >= occupied.len().max(1);
-        let until = &mut cx.members.registry.minority_until;
-        *until = if is_minority { Some(Time::NEVER) } else { until.map(|until| until.min(now)) };
+        let has_hidden = self.hidden(now).next().is_some();
+        let until = &mut cx.members.registry.incomplete_until;
+        *until = if has_hidden { Some(Time::NEVER) } else { until.map(|until| until.min(now)) };
     }
 
     /// The listed endpoints at which a member may run that this node cannot reach.

@@ -53,6 +53,8 @@ const TTL_MIN: Duration = Duration::from_secs(1);
 pub(crate) struct Demand {
     pub has_campaigned: bool,
     pub lacks_leader: bool,
+    /// The shortest lease of its elections.
+    pub lease_min: Option<Duration>,
     /// The voters of all its elections.
     pub voters: BTreeSet<LifeId>,
 }
@@ -82,6 +84,7 @@ impl Registry {
         if !cx.settings.has_registry() {
             return None;
         }
+        cx.members.registry.incomplete_until = Some(Time::NEVER);
         let name = cx.settings.registry_name();
         let mut registry = Box::new(Registry { name, answered_at: cx.now, ..Registry::default() });
         registry.on_timeout(cx, &Demand::default());
@@ -145,9 +148,13 @@ impl Registry {
             self.coverage.on_answer(cx, &self.listing, lag);
         }
         if self.standing.was_listed() {
-            let deadline = &mut cx.members.registry.review_by;
-            if deadline.is_none_or(|deadline| deadline < asked_at) {
-                *deadline = Some(cx.now + lag);
+            let findings = &mut cx.members.registry;
+            if findings.review_by.is_none_or(|deadline| deadline < asked_at) {
+                // No answer shows whether this node was dropped and listed again during its pause.
+                if demand.lease_min.is_some_and(|lease| findings.is_outdated(cx.now, lease)) {
+                    findings.drops += 1;
+                }
+                findings.review_by = Some(cx.now + lag);
             }
         }
         self.registrants.refresh(cx, &self.name, &demand.voters);
