@@ -1,13 +1,14 @@
 //! `retire`: counts dead members as having left, without banning their IDs.
 
 use clap::Args;
-use cluster_gossip::Holders;
+use cluster_gossip::{Holders, Node};
 use serde_json::json;
 
 use crate::failure::Outcome;
 use crate::options::Options;
-use crate::output::Output;
 use crate::output::directory::Directory;
+use crate::output::versions::{Versions, await_newcomers};
+use crate::output::{Output, note};
 use crate::session::access::{transient_member, witness};
 
 /// The members of `retire`.
@@ -21,10 +22,27 @@ pub struct Lost {
     pub exact_id: bool,
 }
 
+/// Releases before 0.3.0 acknowledge the request like any other entry, but do not act on it.
+fn warn_of_old_members(observer: &Node) -> Outcome {
+    await_newcomers(observer)?;
+    let mut versions = Versions::read(observer)?;
+    let mut is_old = |id: &str| versions.take(id).is_none_or(|version| version.starts_with("0.2."));
+    if observer.members()?.iter().any(|member| is_old(member.id())) {
+        note(
+            "warning: some members run a release before 0.3.0, which ignores `retire`; if an \
+             election still has no leader, `ban` the lost members",
+        );
+    }
+    Ok(())
+}
+
 /// Succeeds once all present members have the request.
 pub fn run(options: &Options, out: &mut Output, lost: &Lost) -> Outcome {
     // Only an observer lists the members that died before it connected.
-    let directory = Directory::read(&witness(&options.access)?)?;
+    let observer = witness(&options.access)?;
+    let directory = Directory::read(&observer)?;
+    warn_of_old_members(&observer)?;
+    drop(observer);
     let resolve = |text: &String| match lost.exact_id {
         true => Ok(text.clone()),
         false => directory.resolve_dead(text),

@@ -66,7 +66,7 @@ fn missing_leader(election: &Election, why: Option<String>) -> Option<Finding> {
     let remedy = match common_options(election)?.is_auto_quorum() {
         true => {
             "A majority of the voters must respond. Repair the network to the silent voters, or \
-             `ban` them if they are gone for good."
+             `retire` them if they are gone for good."
         }
         false => "Resume paused candidates, and repair the network between them.",
     };
