@@ -130,7 +130,10 @@ fn each_default_survives_text_and_back() {
             }
             again.set(row.name(), &shown).unwrap();
         }
-        assert_eq!(format!("{:?}", again.settings().unwrap()), format!("{settings:?}"));
+        let mut again = again.settings().unwrap();
+        // The bootstrap rule distinguishes an explicit timeout from the same value by default.
+        assert!(std::mem::take(&mut again.is_bootstrap_timeout_explicit));
+        assert_eq!(format!("{again:?}"), format!("{settings:?}"));
     }
     assert_eq!(format!("{:?}", Config::new()), "Config");
 }

@@ -92,8 +92,9 @@ fn running_command_leaves_and_keeps_its_exit_status() {
 
 #[test]
 fn command_that_is_still_joining_leaves() {
-    // The seed waits for a cluster of its own, so no member that joins it becomes synced.
-    let silent = std::net::UdpSocket::bind("127.0.0.1:0").unwrap();
+    // The seed waits for a cluster of its own, so no member that joins it becomes synced. The
+    // address that it waits for must accept connections, because a refusal would end the wait.
+    let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let config = Config::new().bind("127.0.0.1:0").seeds([silent.local_addr().unwrap()]);
     let seed = Node::open(&config.bootstrap_timeout(Duration::ZERO)).unwrap();
     let address = seed.address().unwrap().to_string();
