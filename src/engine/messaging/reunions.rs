@@ -55,6 +55,8 @@ pub(super) struct Reunions {
     own_return: Option<Time>,
     /// The highest incarnation in which they had.
     dead_incarnation: u64,
+    /// When a member's silence last left this node without a peer on another host.
+    isolated: Option<Time>,
 }
 
 fn has_sent(cx: &Context) -> bool {
@@ -73,6 +75,15 @@ fn listens(cx: &Context, life: LifeId) -> bool {
 /// Whether a member keeps lanes, and sends a gap marker whenever that was not enough.
 fn keeps_lanes(cx: &Context, life: LifeId) -> bool {
     cx.store.entry(key::GRACE, life).is_some()
+}
+
+fn is_on_other_host(cx: &Context, life: LifeId) -> bool {
+    let host = |life| cx.members.claim(life).map(|claim| claim.address.ip());
+    host(life) != host(cx.me())
+}
+
+fn reaches_other_host(cx: &Context) -> bool {
+    cx.members.ring.iter().any(|life| is_reachable(cx, *life) && is_on_other_host(cx, *life))
 }
 
 pub(super) fn has_exited(claim: &Claim) -> bool {
@@ -105,11 +116,21 @@ impl Reunions {
             && cx.store.members.is_in_grace(life);
         if is_kept {
             self.kept.entry(life).or_insert(cx.now);
+            if is_on_other_host(cx, life) && !reaches_other_host(cx) {
+                self.isolated = Some(cx.now);
+            }
             lanes.suspend(life);
             self.mark_restored_topics(cx, lanes);
         } else {
             self.give_up(cx, lanes, life, is_new);
         }
+    }
+
+    /// Whether others may have been unable to reach this node at or after a time. Isolation counts,
+    /// because nobody tells this node of its death if the whole other side exits.
+    fn may_have_been_absent(&self, since: Time) -> bool {
+        self.own_return.is_some_and(|at| since <= at + CATCH_UP_TIME)
+            || self.isolated.is_some_and(|at| since <= at)
     }
 
     /// Stops queueing for a member. `is_new`: it was present until now.
@@ -118,7 +139,7 @@ impl Reunions {
         lanes.reset(cx, life);
         let absent_since = self.kept.remove(&life).or(is_new.then_some(cx.now));
         // It may have died with the messages that it kept for this node. A clean exit would say so.
-        if absent_since.zip(self.own_return).is_some_and(|it| it.0 <= it.1 + CATCH_UP_TIME)
+        if absent_since.is_some_and(|since| self.may_have_been_absent(since))
             && cx.members.claim(life).is_some_and(|claim| claim.status == MemberStatus::Dead)
             && keeps_lanes(cx, cx.me())
         {

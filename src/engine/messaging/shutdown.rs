@@ -10,7 +10,6 @@ use crate::engine::messaging::sender::LATE;
 use crate::engine::messaging::{Messaging, Sending, undelivered};
 use crate::engine::pace::timeouts::Wait;
 use crate::engine::timers::Timer;
-use crate::error::Status;
 use crate::model::{LifeId, Tags};
 
 impl Messaging {
@@ -80,7 +79,7 @@ impl Messaging {
                 "this node stops while it cannot reach {names}, so the messages that it has kept \
                  during message_grace are dropped"
             );
-            cx.warn_now("stalled_receiver", Status::Timeout, text);
+            cx.store.warn_of_unfinished_work("stalled_receiver", text);
         }
     }
 

@@ -157,6 +157,25 @@ fn sender_that_ends_with_kept_messages_causes_a_gap() {
 }
 
 #[test]
+fn isolated_listener_gets_a_gap_although_no_witness_survives() {
+    for has_left in [true, false] {
+        let mut test = Test::with_grace(0, 30 * SECOND, LARGE);
+        test.cut_off();
+        assert_eq!(test.send(To::All, 8), Ok(2));
+        for node in 0..3 {
+            if has_left {
+                test.world.leave(node);
+            } else {
+                test.world.lose_host(node);
+            }
+        }
+        test.run(90 * SECOND);
+        assert!(test.gaps_and_owed(3).0 > 0, "has left: {has_left}");
+        assert_eq!(test.apps.at_rest(&test.world), Ok(()));
+    }
+}
+
+#[test]
 fn lost_host_causes_no_gap() {
     let mut test = Test::with_grace(0, 10 * SECOND, LARGE);
     assert_eq!(test.send(To::All, 8), Ok(3));
