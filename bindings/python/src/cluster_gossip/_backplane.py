@@ -9,8 +9,8 @@ import os
 import threading
 import time
 from collections import deque
-from contextlib import closing, suppress
-from typing import Any, Mapping
+from contextlib import closing, contextmanager, suppress
+from typing import Any, Callable, Iterator, Mapping
 from weakref import WeakSet, WeakValueDictionary
 
 from . import _constants, _green, errors
@@ -22,6 +22,9 @@ from ._settings import encode, takes_secrets
 from ._watch import goal
 
 logger = logging.getLogger("cluster_gossip")
+
+#: Sends data on a topic without waiting, and returns the number of receivers.
+Send = Callable[[Node, str, bytes], int]
 
 #: Seconds that a connect or a send waits for the cluster before it raises TimeoutError.
 TIMEOUT = 15.0
@@ -71,6 +74,7 @@ class Backplane:
                 _borrowed.add(node)
         # An event loop has an entry only while one of its tasks is waiting to send.
         self._turns: WeakValueDictionary[object, asyncio.Lock] = WeakValueDictionary()
+        self._last_sent = 0.0
 
     def node(self) -> Node:
         # A node also counts as closed in a forked child.
@@ -101,27 +105,43 @@ class Backplane:
     def send(self, topic: str, data: bytes) -> int:
         """Sends to all listeners, once the node is synced and has buffer space."""
         _recent_topics.append(topic)
-        node, end = self.node(), time.monotonic() + TIMEOUT
+        node = self.node()
+        start = time.monotonic()
         while True:
             with suppress(*_MUST_WAIT):
-                return node.send(topic, data)
-            node.wait_send_room(len(data), _remaining(end))
+                return self._try_send(Node.send, node, topic, data)
+            with self._send_timeout(start) as timeout:
+                node.wait_send_room(len(data), timeout)
 
-    async def send_async(
-        self, topic: str, data: bytes, *, any_one: bool = False, no_self: bool = False
-    ) -> int:
+    async def send_async(self, topic: str, data: bytes, send: Send = Node.send) -> int:
         """Like :meth:`send`. A message never overtakes a waiting message of the same event loop."""
         _recent_topics.append(topic)
         node, loop = self.node(), asyncio.get_running_loop()
         if loop not in self._turns:
             with suppress(*_MUST_WAIT):
-                return node.send(topic, data, any_one=any_one, no_self=no_self)
-        end = time.monotonic() + TIMEOUT
+                return self._try_send(send, node, topic, data)
+        start = time.monotonic()
         async with self._turns.setdefault(loop, asyncio.Lock()):
             while True:
                 with suppress(*_MUST_WAIT):
-                    return node.send(topic, data, any_one=any_one, no_self=no_self)
-                await node.wait_send_room_async(len(data), _remaining(end))
+                    return self._try_send(send, node, topic, data)
+                with self._send_timeout(start) as timeout:
+                    await node.wait_send_room_async(len(data), timeout)
+
+    def _try_send(self, send: Send, node: Node, topic: str, data: bytes) -> int:
+        receivers = send(node, topic, data)
+        self._last_sent = time.monotonic()
+        return receivers
+
+    @contextmanager
+    def _send_timeout(self, start: float) -> Iterator[float]:
+        """Counts from the last successful send, so that a queue that moves drops nothing."""
+        last_sent = self._last_sent
+        try:
+            yield max(0.0, max(start, last_sent) + TIMEOUT - time.monotonic())
+        except errors.TimeoutError:
+            if self._last_sent == last_sent:
+                raise
 
     def wait_delivered(self) -> None:
         """Waits until every responsive receiver has queued the messages sent so far.
@@ -203,10 +223,6 @@ def retire_nodes() -> list[Node]:
     with setup_lock():
         _retired.update(_nodes.values())
         return list(_nodes.values())
-
-
-def _remaining(end: float) -> float:
-    return max(0.0, end - time.monotonic())
 
 
 def log_gap(gap: Change) -> None:

@@ -19,9 +19,11 @@ from __future__ import annotations
 
 import asyncio
 import os
+import random
 import secrets
 import threading
 import time
+from contextlib import suppress
 from dataclasses import dataclass, field
 from functools import partial
 from typing import Any, Iterable, Protocol
@@ -62,6 +64,28 @@ def _unpack(message: Change, *types: type) -> list[Any] | None:
         log_malformed(message, error)
         return None
     return fields
+
+
+def send_to_others(node: Node, topic: str, data: bytes) -> int:
+    return node.send(topic, data, no_self=True)
+
+
+def send_to_one(node: Node, topic: str, data: bytes) -> int:
+    return node.send(topic, data, any_one=True, no_self=True)
+
+
+def send_to_one_with_grace(node: Node, topic: str, data: bytes) -> int:
+    """If no other listener is reachable, queues the message for a listener that may return."""
+    if send_to_one(node, topic, data):
+        return 1
+    members = [member for member in node.listeners_with_grace(topic) if member != node.id]
+    random.shuffle(members)
+    for member in members:
+        # Its grace may have just ended.
+        with suppress(errors.NotFoundError):
+            node.send(topic, data, to=member)
+            return 1
+    return 0
 
 
 def owner_of(channel: str) -> str | None:
@@ -300,7 +324,7 @@ class Router:
             return False
         try:
             topic = self.topic("c", channel)
-            return self.node.send(topic, pack("", body), any_one=True, no_self=True) > 0
+            return send_to_one_with_grace(self.node, topic, pack("", body)) > 0
         except errors.GossipError as error:
             logger.warning("cannot forward a group message to channel %r: %s", channel, error)
             return False

@@ -22,8 +22,15 @@ from channels.exceptions import ChannelFull, MessageTooLarge  # type: ignore
 from channels.layers import BaseChannelLayer, channel_layers  # type: ignore
 
 from . import backplanes, errors
-from ._backplane import TIMEOUT, Backplane, check_ordered, logger, setup_lock
-from ._channel_router import Router, owner_of, pack
+from ._backplane import TIMEOUT, Backplane, Send, check_ordered, logger, setup_lock
+from ._channel_router import (
+    Router,
+    owner_of,
+    pack,
+    send_to_one,
+    send_to_one_with_grace,
+    send_to_others,
+)
 from ._node import Node
 from ._settings import takes_secrets
 
@@ -101,7 +108,8 @@ class GossipChannelLayer(BaseChannelLayer):  # type: ignore[misc]
         self._catch_up()
         is_local = owner == router.id
         if owner is None:
-            is_local = not await self._send(router.topic("c", channel), pack("", body), True)
+            send = send_to_one if router.is_receiving(channel) else send_to_one_with_grace
+            is_local = not await self._send(router.topic("c", channel), pack("", body), send)
             if is_local and not router.is_receiving(channel):
                 text = "no worker receives on channel %r, so the message stays in this process"
                 logger.warning(text, channel)
@@ -197,9 +205,9 @@ class GossipChannelLayer(BaseChannelLayer):  # type: ignore[misc]
         self._cached_router.follow()
         return self._cached_router
 
-    async def _send(self, topic: str, data: bytes, any_one: bool = False) -> int:
+    async def _send(self, topic: str, data: bytes, send: Send = send_to_others) -> int:
         try:
-            return await self._backplane.send_async(topic, data, any_one=any_one, no_self=True)
+            return await self._backplane.send_async(topic, data, send)
         except errors.ValueTooLargeError as error:
             raise MessageTooLarge(str(error)) from error
 

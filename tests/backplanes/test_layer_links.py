@@ -1,0 +1,75 @@
+"""Channel layers on two hosts, with a broken or slow link between them."""
+
+from __future__ import annotations
+
+import asyncio
+import os
+import subprocess
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+from typing import NamedTuple
+
+import hosts
+import pytest
+from clients import TIMEOUT
+from cluster_gossip import _backplane
+from cluster_gossip.channels import GossipChannelLayer
+from support.namespaces import ip
+from support.waiting import until
+from test_channel_layer import ONE, TWO, assert_empty, run
+
+
+class Layers(NamedTuple):
+    sender: GossipChannelLayer
+    worker: GossipChannelLayer
+
+
+@pytest.fixture
+def layers() -> Iterator[Layers]:
+    """The worker receives on the channel "jobs"."""
+    with hosts.second_host() as on_second_host:
+        sender = GossipChannelLayer(
+            cluster="links", bind=f"{hosts.FIRST}:0", max_message_buffer=256 << 10
+        )
+        with sender.get_node() as node:
+            worker = GossipChannelLayer(
+                cluster="links", bind=f"{hosts.SECOND}:0", seeds=node.address
+            )
+            with on_second_host():
+                worker_node = worker.get_node()
+            with worker_node:
+                worker_node.wait_synced(TIMEOUT)
+                assert_empty(worker, "jobs")
+                until("the worker is known", lambda: node.listeners("asgi:c:jobs"))
+                yield Layers(sender, worker)
+
+
+def test_named_channel_keeps_messages_during_an_outage(layers: Layers) -> None:
+    run(layers.sender.group_add("workers", "jobs"))
+    ip("link set first down")
+    until("the worker is dead", lambda: not layers.sender.get_node().listeners("asgi:c:jobs"))
+    run(layers.sender.send("jobs", ONE))
+    run(layers.sender.group_send("workers", TWO))
+    ip("link set first up")
+    assert [run(layers.worker.receive("jobs")) for _ in range(2)] == [ONE, TWO]
+
+
+@pytest.mark.parametrize("callers", ["tasks", "threads"])
+def test_concurrent_sends_outlast_the_timeout_while_the_link_makes_progress(
+    layers: Layers, callers: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    # The messages need at least eight seconds.
+    monkeypatch.setattr(_backplane, "TIMEOUT", 4)
+    limit = "tc qdisc add dev first root tbf rate 2mbit burst 16kb latency 100ms"
+    subprocess.run(limit.split(), check=True)
+    sends = [layers.sender.send("jobs", {"n": n, "data": os.urandom(50_000)}) for n in range(40)]
+
+    async def gather() -> None:
+        await asyncio.gather(*sends)
+
+    if callers == "tasks":
+        run(gather())
+    else:
+        with ThreadPoolExecutor(len(sends)) as pool:
+            list(pool.map(run, sends))
+    assert sorted(run(layers.worker.receive("jobs"))["n"] for _ in sends) == list(range(40))
