@@ -31,6 +31,7 @@ internal sealed class Backplane(
 
     // Keeps messages in order while one of them waits for the node.
     private readonly SemaphoreSlim sendLock = new(1);
+    private long lastSent;
     private IBackplaneHandler handler = null!;
     private volatile Changes? messages;
     private Subscription? departures;
@@ -194,10 +195,13 @@ internal sealed class Backplane(
         {
             while (true)
             {
-                TimeSpan left = ReadyTimeout - Stopwatch.GetElapsedTime(start);
+                // A queue that moves drops nothing, however slow the link is.
+                TimeSpan left = ReadyTimeout - Stopwatch.GetElapsedTime(Math.Max(start, lastSent));
                 try
                 {
-                    return send();
+                    T result = send();
+                    lastSent = Stopwatch.GetTimestamp();
+                    return result;
                 }
                 catch (GossipException error) when (left > TimeSpan.Zero
                     && error.Status is GossipStatus.NotReady or GossipStatus.Limit)
