@@ -17,7 +17,7 @@ from harness import Service
 from test_outages import NAMES, Site
 
 
-@pytest.mark.parametrize("service", [it for it in NAMES if it != "node-socketio"], indirect=True)
+@pytest.mark.parametrize("service", NAMES, indirect=True)
 def test_small_message_does_not_overtake_a_large_message(service: Service) -> None:
     site = Site(service)
     limit = "tc qdisc add dev first root tbf rate 20mbit burst 16kb latency 100ms"

@@ -60,6 +60,7 @@ test("invalid options are reported", async (t) => {
     [{ node, cluster: "chat" }, /got a node and cluster/],
     [{ node, requestsTimeout: 0 }, /requestsTimeout/],
     [{ node, onGap: "reload" }, /onGap/],
+    [{ node, ordered: "no" }, /ordered must be true or false, got "no"/],
     [{ node }, /already listens/],
   ]) {
     assert.throws(() => new Server({ adapter: createAdapter(options) }), { ...INVALID, message });
@@ -76,6 +77,32 @@ test("an emitter flushes, reports a dropped event, and closes", async (t) => {
   await unattached.close();
   const emitter = new Server({ adapter: createAdapter({ node: server.node, writeOnly: true }) });
   await emitter.close();
+});
+
+slowTest("an ordered server handles received events before its own broadcast", async (t) => {
+  const [a, b] = await servers(t, 2, { ordered: true });
+  b.io.on("fail", () => {
+    b.io.local.emit("news", "handler");
+    throw new Error("the handler has failed");
+  });
+  const received = () => b.node.metrics().direct_messages_received;
+  const expected = received() + 301;
+  a.io.serverSideEmit("fail");
+  for (let n = 0; n < 300; n++) a.io.emit("news", n);
+  // Blocks the event loop that would read the events. A frozen clock lifts the catch-up's limit.
+  const deadline = Date.now() + 60_000;
+  while (received() < expected || a.node.metrics().direct_message_send_buffer_bytes) {
+    assert.ok(Date.now() < deadline);
+  }
+  const now = performance.now();
+  const clock = t.mock.method(performance, "now", () => now);
+  b.io.emit("news", "done");
+  clock.mock.restore();
+  assert.deepEqual(await b.next(), ["handler"]);
+  for (let n = 0; n < 300; n++) assert.deepEqual(await b.next(), [n]);
+  assert.deepEqual(await b.next(), ["done"]);
+  assert.match(await b.logged(), /the handler has failed/);
+  assert.equal((await a.io.fetchSockets()).length, 2);
 });
 
 slowTest("operations apply in order, locally and remotely", async (t) => {

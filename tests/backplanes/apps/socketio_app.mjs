@@ -1,7 +1,7 @@
 // The chat application for Socket.IO on Node.js. See adapters.py.
 import { randomBytes } from "node:crypto";
 import { createServer } from "node:http";
-import { createAdapter, waitSent } from "cluster-gossip/socket.io";
+import { createAdapter, waitDelivered, waitSent } from "cluster-gossip/socket.io";
 import { Server } from "socket.io";
 
 const [mode, room, count] = process.argv.slice(2);
@@ -18,7 +18,7 @@ if (mode === "fail") {
 
 const http = createServer();
 const io = new Server(http);
-io.adapter(createAdapter({ onGap: () => io.local.emit("said", "gap") }));
+io.adapter(createAdapter({ ordered: true, onGap: () => io.local.emit("said", "gap") }));
 io.on("connection", (socket) => {
   socket.join("all");
   socket.on("join", (room, ack) => ack(socket.join(room)));
@@ -27,7 +27,11 @@ io.on("connection", (socket) => {
   socket.on("remove", (room, id, ack) => ack(io.in(id).socketsLeave(room)));
   socket.on("flush", async (ack) => ack(socket.emit("said", await waitSent(io))));
   socket.on("poll", (text, ack) => io.timeout(100).emit("said", text, () => ack()));
-  socket.on("say", (room, text, ack) => ack(io.to(room).emit("said", text)));
+  socket.on("say", async (room, text, ack) => {
+    io.to(room).emit("said", text);
+    await waitDelivered(io);
+    ack();
+  });
 });
 http.listen(0, "127.0.0.1", () => console.log(String(http.address().port)));
 process.on("SIGTERM", () => io.close());

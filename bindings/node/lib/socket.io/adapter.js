@@ -49,6 +49,10 @@ class GossipAdapter extends socket_io_adapter_1.Adapter {
     waitSent(timeout) {
         return this.backplane.waitSent(timeout);
     }
+    /** @internal */
+    waitDelivered() {
+        return this.backplane.waitDelivered();
+    }
     /** Calls within one tick share their result, on which `broadcastWithAck` relies. */
     serverCount() {
         return (this.counting ??= this.backplane.countOthers().then((others) => {
@@ -147,6 +151,7 @@ class GossipAdapter extends socket_io_adapter_1.Adapter {
         }
     }
     publish({ flags }, command) {
+        this.backplane.catchUp();
         if (!flags?.local)
             this.backplane.send(this.nsp.name, command);
     }
@@ -156,6 +161,7 @@ class GossipAdapter extends socket_io_adapter_1.Adapter {
         return request.finally(() => this.requests.delete(request));
     }
     async collect({ flags }, command) {
+        this.backplane.catchUp();
         if (flags?.local)
             return [];
         const { error, values } = await this.request(command, flags?.timeout);

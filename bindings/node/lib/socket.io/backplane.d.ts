@@ -22,6 +22,7 @@ export declare class Backplane {
     private readonly receivers;
     private readonly subscriptions;
     private readonly warnings?;
+    private inbox?;
     private listening?;
     private hasDropped;
     constructor(options: AdapterOptions);
@@ -30,6 +31,9 @@ export declare class Backplane {
     detach(namespace: string, receiver: Receiver, requests: Promise<unknown>): Promise<void>;
     /** Resolves to whether all events since the last call have left this process. */
     waitSent(timeout: number): Promise<boolean>;
+    waitDelivered(): Promise<void>;
+    /** With `ordered`, keeps a local operation from overtaking the commands that have arrived. */
+    catchUp(): void;
     /** Resolves to whether the other servers know of this server. */
     waitListening(): Promise<boolean>;
     /** Never rejects, because Socket.IO would leave the rejection unhandled. */

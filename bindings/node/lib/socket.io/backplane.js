@@ -6,6 +6,7 @@ const convert_1 = require("../convert");
 const errors_1 = require("../errors");
 const node_1 = require("../node");
 const commands_1 = require("./commands");
+const inbox_1 = require("./inbox");
 const open_1 = require("./open");
 const outbox_1 = require("./outbox");
 const parser_1 = require("./parser");
@@ -27,13 +28,17 @@ class Backplane {
     receivers = new Map();
     subscriptions = [];
     warnings;
+    inbox;
     listening;
     hasDropped = false;
     constructor(options) {
-        const { node, topic, writeOnly, requestsTimeout, parser, logger, onGap, ...settings } = options;
+        const { node, topic, writeOnly, ordered, requestsTimeout, parser, logger, onGap, ...settings } = options;
         const unused = node && Object.keys(settings).join(", ");
         if (unused)
             (0, convert_1.invalid)(`pass either a node or settings, got a node and ${unused}`);
+        if (ordered != null && typeof ordered !== "boolean") {
+            (0, convert_1.invalid)(`ordered must be true or false, got ${JSON.stringify(ordered)}`);
+        }
         this.topic = topic ?? "socket.io";
         this.writeOnly = writeOnly ?? false;
         this.requestsTimeout = requestsTimeout ?? 5_000;
@@ -51,7 +56,7 @@ class Backplane {
         if (!node)
             this.warnings = this.node.changes({ kinds: ["warning"] });
         if (!this.writeOnly)
-            this.listen();
+            this.listen(ordered ?? false);
     }
     attach(namespace, receiver) {
         this.receivers.set(namespace, receiver);
@@ -88,6 +93,15 @@ class Backplane {
             this.warn("some events may not have been delivered", error);
             return false;
         }
+    }
+    async waitDelivered() {
+        await this.outbox.drained;
+        // A leaving node still delivers the messages that it has accepted.
+        await this.node.waitDelivered().catch((error) => (0, errors_1.tolerate)(error, "CLOSED", "LEFT"));
+    }
+    /** With `ordered`, keeps a local operation from overtaking the commands that have arrived. */
+    catchUp() {
+        this.inbox?.catchUp();
     }
     /** Resolves to whether the other servers know of this server. */
     waitListening() {
@@ -137,12 +151,19 @@ class Backplane {
             throw new errors_1.GossipError("TIMEOUT", `${member} is unreachable, and only this process has its events`);
         }
     }
-    listen() {
+    listen(ordered) {
         if (this.node.listeners(this.topic).includes(this.node.id)) {
             (0, convert_1.invalid)(`the node already listens to "${this.topic}": give each server its own node`);
         }
-        const messages = this.node.listen(this.topic, { noSelf: true, replies: true });
-        this.subscriptions.push(messages.on((message) => this.receive(message), this.report));
+        const receive = (message) => this.receive(message);
+        if (ordered) {
+            this.inbox = new inbox_1.Inbox(this.node.handle, this.topic, receive, this.report);
+            this.subscriptions.push(this.inbox);
+        }
+        else {
+            const messages = this.node.listen(this.topic, { noSelf: true, replies: true });
+            this.subscriptions.push(messages.on(receive, this.report));
+        }
         if (this.warnings)
             this.subscriptions.push(this.warnings.on(this.logWarning));
         // Starts now, so that the first client does not have to wait.

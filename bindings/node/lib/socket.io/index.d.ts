@@ -13,3 +13,8 @@ export declare function createAdapter(options?: AdapterOptions): (nsp: Namespace
 export declare function waitSent(io: Server, options?: {
     timeout?: number;
 }): Promise<boolean>;
+/**
+ * Waits until every responsive server has queued the events emitted so far. If the servers use
+ * `ordered`, these events then precede every later broadcast. A paused server is skipped.
+ */
+export declare function waitDelivered(io: Server): Promise<void>;

@@ -3,6 +3,7 @@
 Object.defineProperty(exports, "__esModule", { value: true });
 exports.createAdapter = createAdapter;
 exports.waitSent = waitSent;
+exports.waitDelivered = waitDelivered;
 const convert_1 = require("../convert");
 const adapter_1 = require("./adapter");
 const backplane_1 = require("./backplane");
@@ -24,8 +25,16 @@ function createAdapter(options = {}) {
  * acknowledged its events within `timeout` milliseconds. The reason is logged.
  */
 async function waitSent(io, options = {}) {
+    return adapterOf(io).waitSent((0, convert_1.named)(options).timeout ?? outbox_1.READY_TIMEOUT_MS);
+}
+/**
+ * Waits until every responsive server has queued the events emitted so far. If the servers use
+ * `ordered`, these events then precede every later broadcast. A paused server is skipped.
+ */
+async function waitDelivered(io) {
+    return adapterOf(io).waitDelivered();
+}
+function adapterOf(io) {
     const { adapter } = io.sockets;
-    if (!(adapter instanceof adapter_1.GossipAdapter))
-        return (0, convert_1.invalid)("the server has another adapter");
-    return adapter.waitSent((0, convert_1.named)(options).timeout ?? outbox_1.READY_TIMEOUT_MS);
+    return adapter instanceof adapter_1.GossipAdapter ? adapter : (0, convert_1.invalid)("the server has another adapter");
 }

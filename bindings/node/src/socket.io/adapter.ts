@@ -59,6 +59,11 @@ export class GossipAdapter extends Adapter {
     return this.backplane.waitSent(timeout);
   }
 
+  /** @internal */
+  waitDelivered(): Promise<void> {
+    return this.backplane.waitDelivered();
+  }
+
   /** Calls within one tick share their result, on which `broadcastWithAck` relies. */
   override serverCount(): Promise<number> {
     return (this.counting ??= this.backplane.countOthers().then((others) => {
@@ -175,6 +180,7 @@ export class GossipAdapter extends Adapter {
   }
 
   private publish({ flags }: Partial<BroadcastOptions>, command: Command): void {
+    this.backplane.catchUp();
     if (!flags?.local) this.backplane.send(this.nsp.name, command);
   }
 
@@ -185,6 +191,7 @@ export class GossipAdapter extends Adapter {
   }
 
   private async collect<T>({ flags }: Partial<BroadcastOptions>, command: Command): Promise<T[]> {
+    this.backplane.catchUp();
     if (flags?.local) return [];
     const { error, values } = await this.request(command, flags?.timeout);
     if (error) throw error;

@@ -9,6 +9,7 @@ import { attempt, GossipError, tolerate } from "../errors";
 import type { Change } from "../generated/records";
 import { Node } from "../node";
 import { type Command, validate } from "./commands";
+import { Inbox } from "./inbox";
 import { openNode } from "./open";
 import type { AdapterOptions } from "./options";
 import { failAtExit, Outbox, READY_TIMEOUT_MS } from "./outbox";
@@ -37,13 +38,18 @@ export class Backplane {
   private readonly receivers = new Map<string, Receiver>();
   private readonly subscriptions: Changes[] = [];
   private readonly warnings?: Changes;
+  private inbox?: Inbox;
   private listening?: Promise<boolean>;
   private hasDropped = false;
 
   constructor(options: AdapterOptions) {
-    const { node, topic, writeOnly, requestsTimeout, parser, logger, onGap, ...settings } = options;
+    const { node, topic, writeOnly, ordered, requestsTimeout, parser, logger, onGap, ...settings } =
+      options;
     const unused = node && Object.keys(settings).join(", ");
     if (unused) invalid(`pass either a node or settings, got a node and ${unused}`);
+    if (ordered != null && typeof ordered !== "boolean") {
+      invalid(`ordered must be true or false, got ${JSON.stringify(ordered)}`);
+    }
     this.topic = topic ?? "socket.io";
     this.writeOnly = writeOnly ?? false;
     this.requestsTimeout = requestsTimeout ?? 5_000;
@@ -57,7 +63,7 @@ export class Backplane {
     if (!node && this.node instanceof Node) this.ownNode = this.node;
     this.outbox = new Outbox(this.node.handle);
     if (!node) this.warnings = this.node.changes({ kinds: ["warning"] });
-    if (!this.writeOnly) this.listen();
+    if (!this.writeOnly) this.listen(ordered ?? false);
   }
 
   attach(namespace: string, receiver: Receiver): void {
@@ -93,6 +99,17 @@ export class Backplane {
       this.warn("some events may not have been delivered", error);
       return false;
     }
+  }
+
+  async waitDelivered(): Promise<void> {
+    await this.outbox.drained;
+    // A leaving node still delivers the messages that it has accepted.
+    await this.node.waitDelivered().catch((error) => tolerate(error, "CLOSED", "LEFT"));
+  }
+
+  /** With `ordered`, keeps a local operation from overtaking the commands that have arrived. */
+  catchUp(): void {
+    this.inbox?.catchUp();
   }
 
   /** Resolves to whether the other servers know of this server. */
@@ -157,12 +174,18 @@ export class Backplane {
     }
   }
 
-  private listen(): void {
+  private listen(ordered: boolean): void {
     if (this.node.listeners(this.topic).includes(this.node.id)) {
       invalid(`the node already listens to "${this.topic}": give each server its own node`);
     }
-    const messages = this.node.listen(this.topic, { noSelf: true, replies: true });
-    this.subscriptions.push(messages.on((message) => this.receive(message), this.report));
+    const receive = (message: Change) => this.receive(message);
+    if (ordered) {
+      this.inbox = new Inbox(this.node.handle, this.topic, receive, this.report);
+      this.subscriptions.push(this.inbox);
+    } else {
+      const messages = this.node.listen(this.topic, { noSelf: true, replies: true });
+      this.subscriptions.push(messages.on(receive, this.report));
+    }
     if (this.warnings) this.subscriptions.push(this.warnings.on(this.logWarning));
     // Starts now, so that the first client does not have to wait.
     void this.waitListening();

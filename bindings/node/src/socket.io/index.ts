@@ -26,7 +26,18 @@ export function createAdapter(options: AdapterOptions = {}): (nsp: Namespace) =>
  * acknowledged its events within `timeout` milliseconds. The reason is logged.
  */
 export async function waitSent(io: Server, options: { timeout?: number } = {}): Promise<boolean> {
+  return adapterOf(io).waitSent(named(options).timeout ?? READY_TIMEOUT_MS);
+}
+
+/**
+ * Waits until every responsive server has queued the events emitted so far. If the servers use
+ * `ordered`, these events then precede every later broadcast. A paused server is skipped.
+ */
+export async function waitDelivered(io: Server): Promise<void> {
+  return adapterOf(io).waitDelivered();
+}
+
+function adapterOf(io: Server): GossipAdapter {
   const { adapter } = io.sockets;
-  if (!(adapter instanceof GossipAdapter)) return invalid("the server has another adapter");
-  return adapter.waitSent(named(options).timeout ?? READY_TIMEOUT_MS);
+  return adapter instanceof GossipAdapter ? adapter : invalid("the server has another adapter");
 }

@@ -11,6 +11,8 @@ export interface AdapterOptions extends Settings {
   topic?: string;
   /** For a process without clients: it receives no events, and is not kept alive. */
   writeOnly?: boolean;
+  /** Handles the events that have arrived before each broadcast. See `waitDelivered`. */
+  ordered?: boolean;
   /** Called when this server's clients may have missed events, as after a long outage. */
   onGap?: () => unknown;
   /** Milliseconds to wait for other servers' responses. The default is 5,000. */
