@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import os
 import subprocess
+import sys
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from typing import NamedTuple
@@ -73,3 +74,23 @@ def test_concurrent_sends_outlast_the_timeout_while_the_link_makes_progress(
         with ThreadPoolExecutor(len(sends)) as pool:
             list(pool.map(run, sends))
     assert sorted(run(layers.worker.receive("jobs"))["n"] for _ in sends) == list(range(40))
+
+
+JOB = """
+import asyncio, subprocess, sys, time
+from cluster_gossip.channels import GossipChannelLayer
+
+layer = GossipChannelLayer(cluster="links", bind=sys.argv[1], seeds=sys.argv[2])
+node = layer.get_node()
+node.wait_synced()
+subprocess.run("ip link set first down".split(), check=True)
+while node.listeners("asgi:c:jobs"):
+    time.sleep(0.1)
+asyncio.run(layer.send("jobs", {}))
+"""
+
+
+def test_job_that_exits_with_kept_messages_prints_a_warning(layers: Layers) -> None:
+    command = [sys.executable, "-c", JOB, f"{hosts.FIRST}:0", layers.worker.get_node().address]
+    job = subprocess.run(command, capture_output=True, text=True, check=True, timeout=TIMEOUT)
+    assert "kept during message_grace are dropped" in job.stderr
