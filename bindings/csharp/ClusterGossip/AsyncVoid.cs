@@ -12,10 +12,11 @@ namespace ClusterGossip
     /// </remarks>
     internal sealed class AsyncVoid : SynchronizationContext
     {
-        private readonly Node node;
+        // Null behind a fake or a wrapper, which has no HandlerFailed event.
+        private readonly Node? node;
         private readonly Change change;
 
-        private AsyncVoid(Node node, Change change)
+        private AsyncVoid(Node? node, Change change)
         {
             this.node = node;
             this.change = change;
@@ -28,15 +29,19 @@ namespace ClusterGossip
                 {
                     d(state);
                 }
-                catch (Exception error)
+                catch (Exception error) when (node != null)
                 {
                     node.ReportHandlerFailure(error, change);
+                }
+                catch (Exception error)
+                {
+                    Dispatcher.Report("a handler has failed", change, error);
                 }
             });
 
         /// <summary>Wraps a call of the program's handlers if any of them is async.</summary>
         internal static Action<Change> Guard(
-            Node node, Action<Change> call, params Delegate?[] handlers)
+            Node? node, Action<Change> call, params Delegate?[] handlers)
         {
             if (!Array.Exists(handlers, IsAsync))
             {

@@ -7,12 +7,13 @@ namespace ClusterGossip
     /// <summary>Converts the forms of handlers to functions that return a task.</summary>
     internal static class Handlers
     {
-        internal static Func<Change, Task> FromAction(Action<Change> handler)
+        internal static Func<Change, Task> FromAction(Node? node, Action<Change> handler)
         {
             Arguments.RefuseNull(handler == null, nameof(handler));
+            Action<Change> guarded = AsyncVoid.Guard(node, handler!, handler);
             return change =>
             {
-                handler!(change);
+                guarded(change);
                 return Task.CompletedTask;
             };
         }

@@ -1,13 +1,14 @@
 using System;
-using System.Threading;
 using System.Threading.Tasks;
+using ClusterGossip.Interop;
 
 namespace ClusterGossip
 {
     /// <content>
-    /// Overloads that await a handler's result, which an Action would discard. A plain ValueTask
+    /// Overloads that observe a handler's result, which an Action would discard. A plain ValueTask
     /// overload would make async lambdas and null ambiguous, so each of these is generic or has an
-    /// additional optional parameter.
+    /// additional optional parameter. The compiler prefers them to an Action overload, so they must
+    /// call the handler as that overload does: on its thread, without waiting for the task.
     /// </content>
     public sealed partial class Node
     {
@@ -18,25 +19,28 @@ namespace ClusterGossip
             Serve(topic, Handlers.Replying(handler), false);
 
         /// <summary>
-        /// Like <see cref="SubscribeShared(string, Action{Change})"/>, and awaits each call. The
-        /// token ends the subscription.
+        /// Like <see cref="SubscribeShared(string, Action{Change})"/>, and reports a failed task.
+        /// With <paramref name="sequential"/>, each call waits for the previous call's task.
         /// </summary>
-        public Subscription SubscribeShared(string prefix, Func<Change, Task> handler,
-            CancellationToken cancellationToken = default)
+        public Subscription SubscribeShared<T>(string prefix, Func<Change, T> handler,
+            bool sequential = false)
+            where T : Task?
         {
-            Subscription subscription = Subscribe(SharedFilter(prefix), handler);
-            cancellationToken.Register(() => subscription.Unsubscribe(false));
-            return subscription;
+            Arguments.RefuseNull(handler == null, nameof(handler));
+            Func<Change, Task> start = change => handler!(change) ?? Task.CompletedTask;
+            return sequential
+                ? Subscribe(SharedFilter(prefix), start)
+                : ObserveTasks(SharedFilter(prefix), start);
         }
 #if NET
 
-        /// <summary>Calls a handler for shared values, and awaits its <c>ValueTask</c>.</summary>
+        /// <summary>Calls a handler for shared values, and observes its <c>ValueTask</c>.</summary>
         public Subscription SubscribeShared<T>(string prefix, Func<Change, T> handler)
-            where T : struct => SubscribeAwaiting(SharedFilter(prefix), handler);
+            where T : struct => ObserveResults(SharedFilter(prefix), handler);
 
         /// <inheritdoc cref="SubscribeShared{T}(string, Func{Change, T})"/>
         public Subscription SubscribeShared<T>(string prefix, Func<Change, ValueTask<T>> handler) =>
-            Subscribe(SharedFilter(prefix), Handlers.AsTask(handler));
+            ObserveTasks(SharedFilter(prefix), Handlers.AsTask(handler));
 
         /// <inheritdoc cref="OnRequest(string, Func{Change, Task})"/>
         public Subscription OnRequest(string topic, Func<Change, ValueTask> handler,
@@ -47,37 +51,54 @@ namespace ClusterGossip
         public Subscription OnRequest<T>(string topic, Func<Change, ValueTask<T>> handler,
             bool noSelf = false) => Serve(topic, Handlers.AsTask(handler), noSelf);
 
-        /// <summary>Calls a handler for each message, and awaits its <c>ValueTask</c>.</summary>
+        /// <summary>Calls a handler for each message, and observes its <c>ValueTask</c>.</summary>
         public Subscription OnMessage<T>(string topic, Func<Change, T> handler, bool noSelf = false)
-            where T : struct => SubscribeAwaiting(Listener(topic, noSelf, false), handler);
+            where T : struct => ObserveResults(Listener(topic, noSelf, false), handler);
 
         /// <inheritdoc cref="OnMessage{T}(string, Func{Change, T}, bool)"/>
         public Subscription OnMessage<T>(string topic, Func<Change, ValueTask<T>> handler,
-            bool noSelf = false) => OnMessage(topic, Handlers.AsTask(handler), noSelf);
+            bool noSelf = false) =>
+            ObserveTasks(Listener(topic, noSelf, false), Handlers.AsTask(handler));
 
-        /// <summary>Calls a handler for each change, and awaits its <c>ValueTask</c>.</summary>
+        /// <summary>Calls a handler for each change, and observes its <c>ValueTask</c>.</summary>
         public Subscription Subscribe<T>(Func<Change, T> handler)
-            where T : struct => SubscribeAwaiting(new ChangeFilter(), handler);
+            where T : struct => ObserveResults(new ChangeFilter(), handler);
 
         /// <inheritdoc cref="Subscribe{T}(Func{Change, T})"/>
         public Subscription Subscribe<T>(Func<Change, ValueTask<T>> handler) =>
-            Subscribe(Handlers.AsTask(handler));
+            ObserveTasks(new ChangeFilter(), Handlers.AsTask(handler));
 
         /// <inheritdoc cref="Subscribe{T}(Func{Change, T})"/>
         public Subscription Subscribe<T>(ChangeFilter filter, Func<Change, T> handler)
-            where T : struct => SubscribeAwaiting(filter, handler);
+            where T : struct => ObserveResults(filter, handler);
 
         /// <inheritdoc cref="Subscribe{T}(Func{Change, T})"/>
         public Subscription Subscribe<T>(ChangeFilter filter, Func<Change, ValueTask<T>> handler) =>
-            Subscribe(filter, Handlers.AsTask(handler));
+            ObserveTasks(filter, Handlers.AsTask(handler));
 
-        private Subscription SubscribeAwaiting<T>(ChangeFilter filter, Func<Change, T> handler)
+        private Subscription ObserveResults<T>(ChangeFilter filter, Func<Change, T> handler)
         {
             ArgumentNullException.ThrowIfNull(handler);
             return handler is Func<Change, ValueTask> awaited
-                ? Subscribe(filter, Handlers.AsTask(awaited))
+                ? ObserveTasks(filter, Handlers.AsTask(awaited))
                 : Subscribe(filter, new Action<Change>(change => handler(change)));
         }
 #endif
+
+        private Subscription ObserveTasks(ChangeFilter filter, Func<Change, Task> handler) =>
+            Subscribe(filter,
+                new Action<Change>(change => _ = ReportFailureAsync(handler(change), change)));
+
+        private async Task ReportFailureAsync(Task task, Change change)
+        {
+            try
+            {
+                await task.ConfigureAwait(false);
+            }
+            catch (Exception error)
+            {
+                ReportHandlerFailure(error, change);
+            }
+        }
     }
 }

@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Concurrent;
+using System.Diagnostics.CodeAnalysis;
 using System.IO;
 using System.Linq;
 using System.Threading;
@@ -20,6 +21,7 @@ namespace ClusterGossip.Tests
             node.HandlerFailed += (sender, failure) => failures.Enqueue(failure.Exception.Message);
         }
 
+        [SuppressMessage("Performance", "CA1859", Justification = "Selects the overloads.")]
         private IMessages Messages => node;
 
         public void RequestHandlersAwaitTasks()
@@ -43,7 +45,8 @@ namespace ClusterGossip.Tests
             node.ViewShared("t", added: async _ => await Fail("b"));
             node.Changed += async (sender, change) => await Fail("c");
             node.OnFold("t", all => 0, async _ => await Fail("d"));
-            AllFail("abcd");
+            Messages.OnMessage("t", new Action<Change>(async _ => await Fail("e")));
+            AllFail("abcde");
         }
 
         public void TasksOfHandlersAreObserved()
@@ -59,12 +62,52 @@ namespace ClusterGossip.Tests
             AllFail("abcdefgh");
         }
 
-        public void TokenEndsASubscriptionToSharedValues()
+        public void LambdasThatFitAnActionDoNotWaitForTheirTasks()
         {
-            using CancellationTokenSource stop = new CancellationTokenSource();
-            Subscription subscription = node.SubscribeShared("t", _ => Fail("a"), stop.Token);
-            stop.Cancel();
-            Check.Equal(false, subscription.IsActive);
+            var release = new TaskCompletionSource<int>();
+            int calls = 0;
+            Task<int> Begin(Change change)
+            {
+                Interlocked.Add(ref calls, change.Kind == ChangeKind.InitialDone ? 0 : 1);
+                return release.Task;
+            }
+            Subscription[] all =
+            {
+                node.SubscribeShared("t", async it => await Begin(it)),
+                node.SubscribeShared("t", it => _ = Begin(it)),
+#if NET
+                node.SubscribeShared("t", it => new ValueTask(Begin(it))),
+                node.SubscribeShared("t", it => new ValueTask<int>(Begin(it))),
+                node.OnMessage("t", it => new ValueTask(Begin(it))),
+                node.OnMessage("t", it => new ValueTask<int>(Begin(it))),
+                node.Subscribe(it => new ValueTask(Begin(it))),
+                node.Subscribe(it => new ValueTask<int>(Begin(it))),
+                node.Subscribe(new ChangeFilter(), it => new ValueTask(Begin(it))),
+                node.Subscribe(new ChangeFilter(), it => new ValueTask<int>(Begin(it))),
+#endif
+            };
+            for (int round = 1; round <= 2; round++)
+            {
+                node.Share("t", round);
+                node.Set("t", round);
+                node.Send("t", round);
+                Until("all are called", () => Volatile.Read(ref calls) == round * all.Length);
+            }
+            release.SetResult(0);
+        }
+
+        public void SequentialCallsForSharedValuesDoNotOverlap()
+        {
+            var steps = new ConcurrentQueue<string>();
+            node.Share("t", 1);
+            node.SubscribeShared("t", async _ =>
+            {
+                steps.Enqueue("begin");
+                await Task.Delay(50);
+                steps.Enqueue("end");
+            }, sequential: true);
+            Until("the value and InitialDone are handled", () => steps.Count == 4);
+            Check.Equal("begin end begin end", string.Join(" ", steps));
         }
 
         public void NullHandlersCompileAndAreRefused()
