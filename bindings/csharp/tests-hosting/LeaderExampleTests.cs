@@ -34,6 +34,14 @@ namespace ClusterGossip.Tests
             await InTime(Task.WhenAll(hosts.Select(host => host.StopAsync())));
         }
 
+        public async Task ReportsContinueAfterAValueOfTheWrongType()
+        {
+            using IHost host = await Started("");
+            NodeOf(host).Share("report", "25O");
+            Until("it reports", () => NodeOf(host).GetShared("report").Value is long);
+            await InTime(host.StopAsync());
+        }
+
         [Slow]
         public async Task HostReportsAgainAfterABan()
         {

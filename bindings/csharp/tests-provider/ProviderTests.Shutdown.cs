@@ -36,6 +36,9 @@ namespace ClusterGossip.Tests
                 first.Provider.Node.Ban(second.Id);
                 await InTime(second.Provider.Completion);
             }
+            // The README's hosted program exits without waiting under these two conditions.
+            Check.True(second.Provider.StopReason != null, "the reason is known at completion");
+            Check.Equal(false, second.Cluster.ShutdownCompleted.IsCompleted);
             AwaitLine(null, "within 300 ms");
             second.Stops();
         }

@@ -35,7 +35,13 @@ namespace Examples
             using PeriodicTimer timer = new PeriodicTimer(TimeSpan.FromMilliseconds(250));
             while (await timer.WaitForNextTickAsync(stoppingToken))
             {
-                long number = (values.GetShared("report")?.As<long>() ?? 0) + 1;
+                long last = 0;
+                if (values.GetShared("report") is Entry report && !report.TryAs(out last))
+                {
+                    // An exception would fail the job on every host that takes over.
+                    Console.Error.WriteLine("the shared report is not an integer; starting at 1");
+                }
+                long number = last + 1;
                 // A real job gives the term to its database, which refuses a lower one.
                 Console.WriteLine($"report {number} in term {lead.Term}");
                 values.Share("report", number);
