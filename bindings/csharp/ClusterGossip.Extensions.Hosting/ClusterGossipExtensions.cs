@@ -174,6 +174,7 @@ namespace Microsoft.Extensions.DependencyInjection
             SharedConfigurationOptions options = new SharedConfigurationOptions();
             configure(options);
             AddSource(builder, new SharedConfiguration(prefix, options), name);
+            options.AddServices(builder.Services);
             EarlyStart.Register(builder.Services, KeyOfAddedNode(builder.Services, name));
             return builder;
         }

@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using System.Linq;
+using System.Runtime.ExceptionServices;
 using Microsoft.Extensions.Configuration;
 
 namespace ClusterGossip.Extensions.Hosting
@@ -52,7 +53,7 @@ namespace ClusterGossip.Extensions.Hosting
         public override bool TryGet(string key, out string? value)
         {
             OwnTrial?.Values.Add(key);
-            SharedLayer layer = OwnTrial?.Candidate ?? published;
+            SharedLayer layer = ReadLayer();
             // .NET 10 binds an explicit null over a property's default, so avoid a needless null.
             return layer.TryGet(key, out value)
                 || (layer.Hides(key, out value) && HasLowerValue(key));
@@ -62,29 +63,38 @@ namespace ClusterGossip.Extensions.Hosting
             IEnumerable<string> earlierKeys, string? parentPath)
         {
             OwnTrial?.Sections.Add(parentPath ?? string.Empty);
-            return (OwnTrial?.Candidate ?? published).GetChildKeys(earlierKeys, parentPath);
+            return ReadLayer().GetChildKeys(earlierKeys, parentPath);
         }
 
         /// <summary>Runs a check as if these values were published. Null if it passes.</summary>
         internal Trial? FindFailure(IEnumerable<Entry> entries, Action check)
         {
+            Trial result = RunTrial(entries, check);
+            return result.HasFailed ? result : null;
+        }
+
+        /// <summary>Runs a check as if these values were published.</summary>
+        internal Trial RunTrial(IEnumerable<Entry> entries, Action check)
+        {
+            using OptionsCreation creation = OptionsCreation.Begin();
             Trial? outer = trial;
             Trial current = new Trial(this, LayerOf(entries));
             trial = current;
+            AppDomain.CurrentDomain.FirstChanceException += current.RecordConversionError;
             try
             {
                 check();
-                return null;
             }
             catch (Exception error)
             {
-                current.Reason = error.Message;
-                return current;
+                current.Fail(error);
             }
             finally
             {
+                AppDomain.CurrentDomain.FirstChanceException -= current.RecordConversionError;
                 trial = outer;
             }
+            return current;
         }
 
         /// <summary>Makes these values visible. Returns whether anything has changed.</summary>
@@ -104,12 +114,23 @@ namespace ClusterGossip.Extensions.Hosting
         /// <exception cref="AggregateException">A listener has failed.</exception>
         internal void NotifyListeners() => OnReload();
 
+        internal bool HasLowerValue(string key) => Root == null || Root.Providers
+            .TakeWhile(provider => provider != this)
+            .Any(provider => provider.TryGet(key, out _));
+
         private SharedLayer LayerOf(IEnumerable<Entry> entries) =>
             new SharedLayer(entries, Prefix, Validation != null);
 
-        private bool HasLowerValue(string key) => Root == null || Root.Providers
-            .TakeWhile(provider => provider != this)
-            .Any(provider => provider.TryGet(key, out _));
+        private SharedLayer ReadLayer()
+        {
+            if (OwnTrial is Trial own)
+            {
+                return own.Candidate;
+            }
+            SharedLayer layer = published;
+            OptionsCreation.Current?.RecordRead(this, layer);
+            return layer;
+        }
 
         /// <summary>One run of a check against a candidate, and the paths that it read.</summary>
         internal sealed class Trial
@@ -124,11 +145,35 @@ namespace ClusterGossip.Extensions.Hosting
 
             internal SharedLayer Candidate { get; }
 
-            internal List<string> Values { get; } = new List<string>();
+            internal HashSet<string> Values { get; } =
+                new HashSet<string>(StringComparer.OrdinalIgnoreCase);
 
-            internal List<string> Sections { get; } = new List<string>();
+            internal HashSet<string> Sections { get; } =
+                new HashSet<string>(StringComparer.OrdinalIgnoreCase);
 
-            internal string Reason { get; set; } = string.Empty;
+            internal string Reason { get; private set; } = string.Empty;
+
+            internal bool HasFailed { get; private set; }
+
+            internal void Fail(Exception error)
+            {
+                HasFailed = true;
+                Reason = error.Message;
+            }
+
+            /// <summary>Fails the trial for a shared value that cannot be converted.</summary>
+            /// <remarks>
+            /// Inside a collection, the binder catches its own error and drops the item. Its option
+            /// ErrorOnUnknownConfiguration would also reject the keys that a rollout adds.
+            /// </remarks>
+            internal void RecordConversionError(object? sender, FirstChanceExceptionEventArgs args)
+            {
+                if (trial == this && args.Exception is InvalidOperationException error
+                    && Candidate.Values.Keys.Any(path => Quotes(error.Message, path)))
+                {
+                    Fail(error);
+                }
+            }
 
             /// <summary>Whether a shared key can have influenced the check.</summary>
             internal bool DependsOn(string key)
@@ -139,8 +184,10 @@ namespace ClusterGossip.Extensions.Hosting
             }
 
             /// <summary>Whether the error quotes a key's path, as the binder's errors do.</summary>
-            internal bool Names(string key) => Reason.Contains(
-                $" at '{key[Source.Prefix.Length..]}'", StringComparison.OrdinalIgnoreCase);
+            internal bool Names(string key) => Quotes(Reason, key[Source.Prefix.Length..]);
+
+            private static bool Quotes(string message, string path) =>
+                message.Contains($" at '{path}'", StringComparison.OrdinalIgnoreCase);
         }
     }
 }

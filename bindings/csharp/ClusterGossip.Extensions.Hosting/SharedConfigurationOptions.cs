@@ -4,6 +4,7 @@ using System.Diagnostics.CodeAnalysis;
 using System.Linq;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Options;
 
 namespace ClusterGossip.Extensions.Hosting
@@ -11,11 +12,12 @@ namespace ClusterGossip.Extensions.Hosting
     /// <summary>The checks that shared values must pass before the application sees them.</summary>
     public sealed class SharedConfigurationOptions
     {
-        private const DynamicallyAccessedMemberTypes Constructor =
+        internal const DynamicallyAccessedMemberTypes Constructor =
             DynamicallyAccessedMemberTypes.PublicParameterlessConstructor;
 
         private readonly List<Func<IServiceProvider, IEnumerable<Action>>> checks =
             new List<Func<IServiceProvider, IEnumerable<Action>>>();
+        private readonly List<ServiceDescriptor> factories = new List<ServiceDescriptor>();
 
         /// <summary>Rejects values with which an options type does not bind or validate.</summary>
         /// <typeparam name="T">The options type.</typeparam>
@@ -30,6 +32,8 @@ namespace ClusterGossip.Extensions.Hosting
         {
             checks.Add(services => (name == null ? BoundNames<T>(services) : new[] { name })
                 .Select(each => new Action(() => Create<T>(services, each))));
+            factories.Add(
+                ServiceDescriptor.Transient<IOptionsFactory<T>, ConsistentOptionsFactory<T>>());
             return this;
         }
 
@@ -46,6 +50,23 @@ namespace ClusterGossip.Extensions.Hosting
 
         internal Action[] ChecksFor(IServiceProvider services) =>
             checks.SelectMany(each => each(services)).ToArray();
+
+        /// <summary>Replaces .NET's options factory and cache, but not an application's.</summary>
+        internal void AddServices(IServiceCollection services)
+        {
+            Type? ImplementationOf(Type service) => services
+                .LastOrDefault(each => each.ServiceType == service && !each.IsKeyedService)
+                ?.ImplementationType;
+            if (ImplementationOf(typeof(IOptionsFactory<>)) == typeof(OptionsFactory<>))
+            {
+                services.TryAdd(factories);
+            }
+            if (ImplementationOf(typeof(IOptionsMonitorCache<>)) == typeof(OptionsCache<>))
+            {
+                services.Replace(ServiceDescriptor.Singleton(
+                    typeof(IOptionsMonitorCache<>), typeof(ConsistentOptionsCache<>)));
+            }
+        }
 
         private static IEnumerable<string> BoundNames<T>(IServiceProvider services) =>
             services.GetServices<IOptionsChangeTokenSource<T>>()

@@ -20,7 +20,7 @@ namespace ClusterGossip.Extensions.Hosting
 
         // Combines a burst of changes into few reloads.
         private readonly Timer timer;
-        private IDisposable? changes;
+        private Subscription? changes;
         private IDisposable? otherLayers;
         private Entry[] accepted = Array.Empty<Entry>();
         private string[] warnings = Array.Empty<string>();
@@ -117,8 +117,14 @@ namespace ClusterGossip.Extensions.Hosting
                 return;
             }
             List<string> problems = SpellingProblems(shared).ToList();
-            bool isValid = isLoaded || CheckFirstLoad(validation.Rejected, problems);
-            // A validator that was the first to read an IOptionsMonitor has cached a candidate.
+            var trials = checks.Select(check => source.RunTrial(accepted, check)).ToArray();
+            var failures = trials.Where(trial => trial.HasFailed).ToArray();
+            if (failures.Length == 0)
+            {
+                problems.AddRange(BindingProblems.Find(trials));
+            }
+            bool isValid = isLoaded || CheckFirstLoad(failures, validation.Rejected, problems);
+            // An application's own IOptionsMonitorCache may have cached a candidate.
             if (source.Publish(accepted) || (!isLoaded && validation.Rejected.Count > 0))
             {
                 NotifyListeners();
@@ -127,10 +133,9 @@ namespace ClusterGossip.Extensions.Hosting
             isLoaded = isValid;
         }
 
-        private bool CheckFirstLoad(Dictionary<string, string> reasons, List<string> problems)
+        private bool CheckFirstLoad(SharedConfiguration.Trial[] failures,
+            Dictionary<string, string> reasons, List<string> problems)
         {
-            var failures = checks.Select(check => source.FindFailure(accepted, check))
-                .OfType<SharedConfiguration.Trial>().ToArray();
             problems.AddRange(failures.Select(failure =>
                 "The host is not ready, because its options are invalid: " + failure.Reason));
             string[] causes = reasons

@@ -59,6 +59,10 @@ namespace ClusterGossip.Extensions.Hosting
                 && ConfigurationPath.GetParentPath(path) is string parent && Hides(parent, out _);
         }
 
+        /// <summary>Whether a path is inside a replacing value that does not mention it.</summary>
+        internal bool Omits(string path) =>
+            !Data.ContainsKey(path) && !replaced.ContainsKey(path) && Hides(path, out _);
+
         internal bool IsSameAs(SharedLayer other) =>
             AreSame(Data, other.Data) && AreSame(replaced, other.replaced);
 

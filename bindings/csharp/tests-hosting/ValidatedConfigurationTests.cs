@@ -16,7 +16,7 @@ using Microsoft.Extensions.Options;
 namespace ClusterGossip.Tests
 {
     /// <summary>Tests the configuration source that validates shared values.</summary>
-    public sealed class ValidatedConfigurationTests : HostFixture
+    public sealed partial class ValidatedConfigurationTests : HostFixture
     {
         private readonly Dictionary<string, string> lower = new()
         {
@@ -244,7 +244,9 @@ namespace ClusterGossip.Tests
         private static void Share(IHost host, string path, object value)
         {
             NodeOf(host).Share("config:" + path, value);
-            Config(host).Reload();
+            // Reload would also make the file provider notify, and .NET's ChangeToken can throw
+            // when two providers notify at the same time.
+            Config(host).Providers.Last().Load();
         }
 
         private static double? RejectedGauge(IHost host)
@@ -325,6 +327,12 @@ namespace ClusterGossip.Tests
             public string Name { get; set; }
 
             public List<string> Admins { get; set; } = new();
+
+            public int[] Ports { get; set; }
+
+            public Dictionary<string, int> Quota { get; set; } = new();
+
+            public List<Tier> Tiers { get; set; } = new();
         }
     }
 }

@@ -1,0 +1,32 @@
+using System;
+using System.Diagnostics.CodeAnalysis;
+using System.Linq;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Options;
+
+namespace ClusterGossip.Extensions.Hosting
+{
+    /// <summary>Bypasses IOptionsMonitor's cache while validated options are created.</summary>
+    /// <remarks>
+    /// A rule such as Shop.Limit &lt;= Db.Pool must see the same version of both types. The cached
+    /// Db lacks the candidate, and lacks a published change until its monitor has been notified.
+    /// </remarks>
+    internal sealed class ConsistentOptionsCache<
+        [DynamicallyAccessedMembers(SharedConfigurationOptions.Constructor)] T> : OptionsCache<T>
+        where T : class
+    {
+        private readonly Lazy<bool> isReloadable;
+
+        public ConsistentOptionsCache(IServiceProvider services)
+        {
+            // Lazy, because an application's token source may depend on this cache.
+            isReloadable = new Lazy<bool>(
+                () => services.GetServices<IOptionsChangeTokenSource<T>>().Any());
+        }
+
+        public override T GetOrAdd(string? name, Func<T> createOptions) =>
+            OptionsCreation.Current != null && isReloadable.Value
+                ? createOptions()
+                : base.GetOrAdd(name, createOptions);
+    }
+}
