@@ -33,6 +33,7 @@ namespace ClusterGossip.Tests
         {
             HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
             builder.Services.AddClusterGossip(settings => settings.Bind = "127.0.0.1:0");
+            builder.Services.AddClusterGossip(settings => settings.Cluster = ClusterName);
             // One alert is about this source.
             builder.AddClusterGossipValidatedConfiguration("config:", _ => { });
             using IHost host = builder.Build();
