@@ -518,6 +518,7 @@ impl Store {
             self.hub.journals().put(entry, old.as_ref());
         } else if entry.key_bytes().starts_with(keys::TOPIC_PREFIX.as_bytes()) {
             self.messages.interest.note_arrival(entry);
+            self.messages.broadcasts.note_interest(entry, old.as_ref());
         }
         self.note_for_services(entry);
         old

@@ -8,6 +8,7 @@
 mod congestion;
 mod eviction;
 mod lanes;
+mod late_topics;
 mod listening;
 mod receiver;
 mod reunions;
@@ -25,6 +26,7 @@ use crate::model::{LifeId, MemberStatus};
 use crate::time::Time;
 use crate::wire::frame::{DigestRow, Frame};
 use lanes::{Lanes, is_reachable};
+use late_topics::LateTopics;
 use listening::Listening;
 use reunions::Reunions;
 
@@ -48,6 +50,7 @@ pub(crate) enum Sending {
 #[derive(Debug, Default)]
 pub(crate) struct Messaging {
     lanes: Lanes,
+    late_topics: LateTopics,
     listening: Listening,
     reunions: Reunions,
     /// Number of envelopes taken from the send buffer.
@@ -80,6 +83,7 @@ impl Messaging {
 
     pub(crate) fn on_added(&mut self, cx: &Context, life: LifeId, was_dead: bool) {
         self.reunions.on_added(cx.now, life, was_dead);
+        self.late_topics.on_added(cx, life);
     }
 
     pub(crate) fn on_own_death(&mut self, cx: &Context, incarnation: u64) {
@@ -141,6 +145,7 @@ impl Messaging {
         self.reunions.review_graces(cx, &mut self.lanes);
         self.lanes.prune(cx);
         self.reunions.prune(cx);
+        self.late_topics.prune(cx);
         if cx.is_staying() {
             self.listening.query_late_peers(cx);
         }
@@ -152,6 +157,7 @@ impl Messaging {
     pub(crate) fn advance(&mut self, cx: &mut Context, sending: Sending) {
         cx.store.settle_listeners(cx.now);
         self.reunions.mark_restored_topics(cx, &mut self.lanes);
+        self.late_topics.mark(cx, &mut self.lanes);
         let taken_before = self.taken;
         if cx.store.messages.buffer.is_due() || self.linger_until.is_some_and(|at| at <= cx.now) {
             self.take_messages(cx, sending);

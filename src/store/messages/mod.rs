@@ -4,6 +4,7 @@
 //! | --- | --- |
 //! | `interest` | publishes this node's topics, and lists those of all members |
 //! | `sending` | validates a message, chooses its receivers and queues it |
+//! | `broadcasts` | finds the listeners whose topic arrived after a broadcast |
 //! | `buffer` | holds outgoing messages for the engine, and bounds their memory |
 //! | `confirmation` | tells which messages have arrived, and who can still get them |
 //! | `receiving` | passes incoming envelopes to listeners and requests |
@@ -16,6 +17,7 @@
 //! buffer and the request tables take no other lock. A request's answers are locked before the send
 //! buffer.
 
+mod broadcasts;
 pub(crate) mod buffer;
 mod confirmation;
 mod counters;
@@ -35,6 +37,7 @@ use crate::store::events::queue::Mailboxes;
 
 /// The messaging state of a store.
 pub(crate) struct Messages {
+    pub(crate) broadcasts: broadcasts::Broadcasts,
     pub(crate) buffer: buffer::SendBuffer,
     pub(crate) interest: interest::Interest,
     pub(crate) requests: requests::Requests,
@@ -55,6 +58,7 @@ impl Messages {
         let mailboxes = Arc::new(Mailboxes::new(wake_engine));
         let is_limited_to_handlers = AtomicBool::new(false);
         Messages {
+            broadcasts: broadcasts::Broadcasts::default(),
             buffer,
             interest,
             requests,

@@ -217,6 +217,9 @@ impl Store {
             // Threads of an exiting process get no error, but must not prolong its flush.
             return Ok(0);
         }
+        if !is_request && matches!(message.to, To::All | To::Others) {
+            self.messages.broadcasts.note_send(now, message.topic);
+        }
         let mut routing = self.messages.routing.lock();
         self.find_receivers(&mut routing, &message, is_request, &[]);
         let count = routing.receivers.len();

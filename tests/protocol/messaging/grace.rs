@@ -220,3 +220,42 @@ fn own_death_causes_a_gap_also_for_a_listener_that_skips_its_own_node() {
     let events = queue.take(0, Some(Duration::ZERO), &|| test.world.now).unwrap();
     assert!(events[0].entry.as_ref().is_some_and(|view| view.gap && view.member() == "m0"));
 }
+
+#[test]
+fn topic_that_is_opened_during_a_brief_outage_gets_a_gap_only_from_its_senders() {
+    for seed in seeds(4) {
+        let mut test = Test::with_grace(seed, GRACE, LARGE);
+        assert_eq!(test.apps.send(&mut test.world, 2, To::Others, 8), Ok(2));
+        test.run(100 * MS);
+        test.world.partition(&[0]);
+        test.apps.listen(&mut test.world, 0);
+        let ticket = test.world.nodes[0].store.request_listening();
+        test.world.call(0, |engine, now| engine.handle_dirty(now));
+        test.run(600 * MS);
+        assert!(test.world.nodes[0].store.is_listening(ticket));
+        assert_eq!(test.apps.send(&mut test.world, 1, To::Others, 8), Ok(2));
+        test.reunite();
+        let gaps = [1, 2, 3].map(|sender| test.apps.ledger.gaps_and_owed((sender, 0)).0);
+        assert_eq!(gaps, [1, 0, 0]);
+        assert_eq!(test.apps.at_rest(&test.world), Ok(()));
+    }
+}
+
+#[test]
+fn joining_a_busy_topic_causes_no_gap() {
+    for seed in seeds(4) {
+        let mut test = Test::with_grace(seed, GRACE, LARGE);
+        let newcomer = test.world.start("newcomer", &[0], |_| ());
+        for node in [0, newcomer] {
+            test.apps.listen(&mut test.world, node);
+            test.world.nodes[node].store.request_listening();
+            test.world.call(node, |engine, now| engine.handle_dirty(now));
+        }
+        for _ in 0..500 {
+            test.apps.send(&mut test.world, 1, To::Others, 8).unwrap();
+            test.run(2 * MS);
+        }
+        assert_eq!(test.listeners_with_grace(), 5);
+        assert_eq!(test.world.sum("direct_message_gaps"), 0);
+    }
+}

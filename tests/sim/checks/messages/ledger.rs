@@ -26,6 +26,8 @@ pub struct Ledger {
     given_up: BTreeSet<Pair>,
     /// One of the two has first listed the other after some member had considered that one dead.
     met_late: BTreeSet<Pair>,
+    /// The first node has broadcast without knowing that the second one was already listening.
+    overlooked: BTreeSet<Pair>,
     /// The first node has seen the second one leave.
     left: BTreeSet<Pair>,
     /// The senders that have filled their send buffer.
@@ -48,6 +50,10 @@ impl Ledger {
 
     pub fn separate(&mut self, pair: Pair) {
         self.separated.insert(pair);
+    }
+
+    pub fn overlook(&mut self, pair: Pair) {
+        self.overlooked.insert(pair);
     }
 
     pub fn give_up(&mut self, pair: Pair) {
@@ -158,6 +164,7 @@ impl Ledger {
             let has_cause = has_failed
                 || self.were_separated(*pair)
                 || self.has_overflowed(pair.0)
+                || self.overlooked.contains(pair)
                 || self.met_late.contains(pair)
                 || pair.0 == pair.1 && self.was_absent(pair.1);
             ensure(stream.gaps == 0 || has_cause, || {

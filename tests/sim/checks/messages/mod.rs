@@ -146,6 +146,21 @@ impl Messengers {
         }
     }
 
+    /// Notes the listeners whose topic a sender lacks. With a grace, it may send them a gap.
+    fn note_overlooked(&mut self, world: &World, node: usize) {
+        let sender = &world.nodes[node];
+        if sender.settings.message_grace.is_zero() {
+            return;
+        }
+        let key = format!("cluster:@{ORDERED}");
+        for (other, app) in &self.apps {
+            let interest = sender.store.entry(&key, world.nodes[*other].nonce);
+            if app.is_listening && interest.is_none_or(|entry| entry.head().deleted) {
+                self.ledger.overlook((node, *other));
+            }
+        }
+    }
+
     /// Sends a message of `size` bytes, and returns the number of receivers.
     pub fn send(
         &mut self,
@@ -158,6 +173,9 @@ impl Messengers {
         let number = self.last_number;
         let topic = if matches!(to, To::Any | To::AnyOther) { WORK } else { ORDERED };
         let message = Outgoing { to, topic, type_url: "", value: &payload(number, size) };
+        if matches!(to, To::All | To::Others) {
+            self.note_overlooked(world, node);
+        }
         let count = self.with_send_room(world, node, |store, now| store.send(now, message))?;
         let store = &world.nodes[node].store;
         let find = |id: &str| node_of(world, store.members.find(id)?.0);

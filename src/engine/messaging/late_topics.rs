@@ -1,0 +1,59 @@
+//! With `message_grace`, sends a gap marker for a topic that has arrived too late for a broadcast.
+//!
+//! Example: B opens a topic during an outage of one second, and stops waiting for A to confirm it.
+//! A then broadcasts on that topic, and skips B. Nobody is declared dead, so no reunion follows.
+//! The sender reports the gap, because B cannot tell whether a late peer has sent anything.
+
+use std::sync::Arc;
+
+use crate::collections::hash::HashMap;
+use crate::engine::context::Context;
+use crate::engine::coordination::confirmation::is_late;
+use crate::engine::messaging::lanes::{Lanes, is_reachable};
+use crate::model::LifeId;
+use crate::model::keys::TOPIC_PREFIX;
+use crate::store::messages::buffer::Chunk;
+use crate::time::Time;
+
+#[derive(Debug, Default)]
+pub(super) struct LateTopics {
+    /// Recent joins. A member may open a topic before it joins, and is owed nothing until then.
+    joined: HashMap<LifeId, Time>,
+}
+
+impl LateTopics {
+    pub(super) fn on_added(&mut self, cx: &Context, life: LifeId) {
+        if !cx.settings.message_grace.is_zero() {
+            // A job may broadcast before the first periodic call has started the recording.
+            if self.joined.is_empty() {
+                self.prune(cx);
+            }
+            self.joined.insert(life, cx.now);
+        }
+    }
+
+    pub(super) fn mark(&self, cx: &Context, lanes: &mut Lanes) {
+        for missed in cx.store.messages.broadcasts.take_missed() {
+            let life = missed.interest.head().life.nonce;
+            let opened = missed.interest.head().written();
+            let since = self.joined.get(&life).map_or(opened, |joined| opened.max(*joined));
+            // If the topic is on time, its member is still waiting for the confirmation.
+            if life != cx.me()
+                && is_reachable(cx, life)
+                && since <= missed.last_broadcast
+                && is_late(cx, life, since)
+            {
+                let topic = &missed.interest.key()[TOPIC_PREFIX.len()..];
+                lanes.push(cx.now, life, Arc::new(Chunk::gap(topic)));
+            }
+        }
+    }
+
+    pub(super) fn prune(&mut self, cx: &Context) {
+        let grace = cx.settings.message_grace;
+        if !grace.is_zero() {
+            cx.store.messages.broadcasts.retain(cx.now, grace);
+            self.joined.retain(|_, joined| cx.now < *joined + grace);
+        }
+    }
+}
