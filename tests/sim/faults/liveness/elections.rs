@@ -122,9 +122,7 @@ fn describe_voter(world: &World, life: LifeId, survivors: &BTreeSet<usize>) -> V
         node.has_moved || world.at(node.address).is_none_or(|at| world.nodes[at].host_lost);
     if survivors.contains(&number) {
         Voter::Running
-    } else if node.running() || is_replaced {
-        Voter::Crashed
-    } else if is_silent && node.settings.has_registry() {
+    } else if node.running() || is_replaced || is_silent && node.settings.has_registry() {
         Voter::Crashed
     } else if is_silent {
         Voter::Vanished
