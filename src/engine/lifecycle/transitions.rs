@@ -50,6 +50,8 @@ impl Trigger {
     }
 }
 
+// These functions run on the application's thread, whose stack may have only 16 KiB. The large ones
+// are not inlined, so that their frames do not add up.
 impl Engine {
     /// Moves to the next state, and does what entering it requires.
     pub(in crate::engine) fn transition(&mut self, trigger: Trigger) {
@@ -94,6 +96,7 @@ impl Engine {
 
     /// Sends the messages that are due, and takes every step of a shutdown that is possible now.
     /// Ends each engine call.
+    #[inline(never)]
     pub(in crate::engine) fn advance_lifecycle(&mut self) {
         self.messaging.advance(&mut self.cx, self.lifecycle.sending());
         if self.lifecycle.is_running() {
@@ -110,6 +113,7 @@ impl Engine {
     }
 
     /// Does the work of the current state. Returns the trigger that ends it, once it is done.
+    #[inline(never)]
     fn poll_state(&mut self) -> Option<Trigger> {
         self.republish_if_needed();
         let has_retired = self.leases.advance_retirements(&mut self.cx);
@@ -159,6 +163,7 @@ impl Engine {
         Lifecycle::Left
     }
 
+    #[inline(never)]
     fn start_withdrawing(&mut self) -> Lifecycle {
         debug_assert!(self.cx.is_staying(), "a node withdraws before it announces its departure");
         // Leadership ends with the call, and does not wait for the drain.
@@ -177,6 +182,7 @@ impl Engine {
         Lifecycle::Draining(drain)
     }
 
+    #[inline(never)]
     fn start_announcing(&mut self, drain: Drain) -> Lifecycle {
         self.leases.abandon_retirements();
         let messages_until = drain.messages_until();

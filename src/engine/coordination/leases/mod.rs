@@ -65,9 +65,10 @@ const ELECTIONS_MAX: usize = 4 * NAMES_MAX;
 /// All elections in which this node campaigns, or has campaigned.
 #[derive(Debug, Default)]
 pub(crate) struct Leases {
-    all: BTreeMap<String, Election>,
+    // Boxed, because the map copies its values several times on the stack of the calling thread.
+    all: BTreeMap<String, Box<Election>>,
     /// The elections in which this leaving node has yet to delegate its vote.
-    retiring: BTreeMap<String, Retirement>,
+    retiring: BTreeMap<String, Box<Retirement>>,
     numbers: Numbers,
     /// The highest round of any forgotten election. Round numbers must never repeat.
     last_round: u64,
@@ -185,7 +186,7 @@ impl Leases {
             self.last_round = self.last_round.max(election.voter.machine.last_round());
             election.unpublish_voter(cx);
         }
-        self.all.insert(name.to_owned(), Election::new(cx, name, self.last_round));
+        self.all.insert(name.to_owned(), Box::new(Election::new(cx, name, self.last_round)));
     }
 
     /// Resigns, because the host has stopped its work. `why` is the error for hosts that wait.
@@ -208,7 +209,7 @@ impl Leases {
         for (name, mut election) in std::mem::take(&mut self.all) {
             election.voter.refresh(cx);
             election.end_candidacy(cx, &why, releases);
-            self.retiring.insert(name, election.retire(cx));
+            self.retiring.insert(name, Box::new(election.retire(cx)));
         }
     }
 
@@ -225,7 +226,7 @@ impl Leases {
 
     /// When [`Leases::advance_retirements`] is due.
     pub(crate) fn retirement_due(&self) -> Time {
-        self.retiring.values().map(Retirement::due).min().unwrap_or(Time::NEVER)
+        self.retiring.values().map(|retirement| retirement.due()).min().unwrap_or(Time::NEVER)
     }
 
     /// Gives up on the votes that are not delegated yet, because this node announces its departure.
