@@ -21,6 +21,11 @@ fn cluster(configs: impl IntoIterator<Item = Config>) -> Vec<Node> {
         node.wait_for_members(nodes.len(), LONG).unwrap();
         node.wait_synced(LONG).unwrap();
     }
+    // A member owns keys only once the others have heard that it is synced.
+    let owners = |node: &Node| ids(node, "any", &OwnerOptions::new().count(usize::MAX));
+    crate::node::until("all agree on the owners", || {
+        nodes.iter().all(|node| owners(node) == owners(&nodes[0]))
+    });
     nodes
 }
 
