@@ -225,7 +225,7 @@ class GossipChannelLayer(BaseChannelLayer):  # type: ignore[misc]
             return True
         except errors.NotFoundError:
             # The owner is unreachable, and gets the change when it returns. Or it has exited, which
-            # is no error, because applications often keep stale channel names.
+            # is not an error, because applications often keep stale channel names.
             pass
         except errors.TimeoutError as error:
             logger.warning("channel %r did not confirm a change of %r: %s", channel, group, error)

@@ -31,7 +31,7 @@ pub struct History {
     delivered: u64,
     /// The outcome of each request, by its number and handler.
     pub outcomes: BTreeMap<(u64, usize), ReplyStatus>,
-    /// When the cluster was last known to be healthy, with no message under way.
+    /// When the cluster was last known to be healthy, with no message in flight.
     pub healthy_at: Time,
 }
 

@@ -72,7 +72,7 @@ struct Stream {
     sent: u64,
 }
 
-/// A value that is under way.
+/// A value that is in flight.
 struct Flight {
     sent_at: Time,
     /// Its position in the stream.
