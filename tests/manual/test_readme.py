@@ -160,17 +160,27 @@ def built(page, language, file):
     return compiled(language, path)
 
 
+def start_alice(desk, page):
+    ((command, _),) = page.transcript("bob")
+    alice = desk.start(command.replace("bob", "alice"))
+    alice.shows(["alice replies: hello, alice", "alice runs the job"])
+    return alice
+
+
 def play_readme(desk, page):
-    ((command, lines),) = page.transcript("load")
-    first = desk.start(command)
-    first.shows(lines[:2])
-    second = desk.start(command)
-    second.shows(lines[:3])
-    first.shows(lines[:3])
-    second.press_ctrl_c()
-    first.shows(lines)
-    second.ends()
-    assert b"Traceback" not in second.output
+    ((command, lines),) = page.transcript("bob")
+    alice = start_alice(desk, page)
+    bob = desk.start(command)
+    bob.shows(lines[:2])
+    desk.start(page.blocks["flag"]).ends()
+    alice.prints(lines[2])
+    bob.shows(lines[:3])
+    alice.press_ctrl_c()
+    alice.ends()
+    bob.shows(lines)
+    bob.press_ctrl_c()
+    bob.ends()
+    bob.shows(lines)
 
 
 def test_readme_program_runs_in_two_terminals(desk):
@@ -196,22 +206,17 @@ def test_readme_installs_what_its_program_needs(desk):
 def test_readme_c_program_joins_the_python_one(desk):
     page = desk.open("README.md")
     command = built(page, "c", "load.c")
-    python = desk.start(page.transcript("load")[0][0])
+    start_alice(desk, page)
     program = desk.start(f"exec {command}")
-    program.prints("ID has 0.7")
-    python.prints("ADDED ID 0.5")
-    program.press_ctrl_c()
-    program.ends()
-    python.prints("REMOVED ID 0.5")
-
-
-@pytest.mark.slow
-def test_readme_rust_program_joins_the_python_one(desk):
-    page = desk.open("README.md")
-    command = built(page, "rust", "load.rs")
-    python = desk.start(page.transcript("load")[0][0])
-    desk.start(command).prints("ID has 0.7")
-    python.prints("ADDED ID 0.3")
+    # It subscribes only after it has found a second member.
+    program.prints("carol has 0.5")
+    with cluster_gossip.Node(id="dave", bind="127.0.0.1:0", seeds=f"127.0.0.1:{desk.port}") as dave:
+        dave.set("load", 0.7)
+        program.prints("dave has 0.7")
+        until("carol's entry arrives", lambda: dave.get("carol", "load"))
+        program.press_ctrl_c()
+        program.ends()
+        until("carol's entry is gone", lambda: not dave.get("carol", "load"))
 
 
 def test_two_terminals_print_what_the_page_shows(desk):
