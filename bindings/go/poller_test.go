@@ -15,7 +15,7 @@ import (
 	cg "github.com/cluster-gossip/cluster-gossip/bindings/go"
 )
 
-// The number of subscriptions that get descriptors, as README.md states it.
+// The number of subscriptions that get descriptors, as docs/reference/go.md states it.
 const pollers = 16
 
 // eventDescriptors counts the descriptors of the kind that queues have.

@@ -21,7 +21,7 @@ import cluster_gossip
 
 DEPLOY = ROOT / "examples" / "deploy"
 SERVICE = [sys.executable, DEPLOY / "shop.py"]
-PATHS = [*sorted((ROOT / "docs").glob("*.md")), ROOT / "bindings" / "python" / "servers.md"]
+PATHS = [*sorted((ROOT / "docs").rglob("*.md")), ROOT / "bindings" / "python" / "servers.md"]
 PAGES = "".join(path.read_text(encoding="utf-8") for path in PATHS)
 # A fenced block such as ```yaml from=compose.yaml shows that file, or whole lines of it.
 SHOWN = re.findall(r"^```\w+ from=(\S+)\n(.*?)^```$", PAGES, re.MULTILINE | re.DOTALL)

@@ -24,7 +24,7 @@ from support.waiting import LIMIT_SECONDS, until
 from cluster_gossip import Node, NotReadyError, RequestFailedError
 
 GUIDES = ("state", "shared", "pubsub", "messages", "owners", "leader", "agreement", "redis-etcd")
-PAGES = (*GUIDES, "reference/messages")
+PAGES = (*GUIDES, *(f"reference/{page}" for page in ("jobs", "messages", "sharding", "state")))
 TEXT = "".join((ROOT / "docs" / f"{page}.md").read_text(encoding="utf-8") for page in PAGES)
 RECIPES = dict(re.findall(r"(?ms)^```python name=(\S+)\n(.*?)^```$", TEXT))
 JOBS = {f"job {number}" for number in range(30)}
