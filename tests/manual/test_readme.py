@@ -503,6 +503,15 @@ def test_relative_links_lead_somewhere(path):
     assert not broken_links(path)
 
 
+@pytest.mark.parametrize("index", ["docs/README.md", "docs/site/SUMMARY.md"])
+def test_index_links_every_user_page(index):
+    path, docs = ROOT / index, ROOT / "docs"
+    linked = {(path.parent / name).resolve() for name in re.findall(r"\]\((.+?)\)", prose(path))}
+    # The second page is only a pointer, which released error messages name.
+    unlisted = {docs / "README.md", docs / "python-servers.md"}
+    assert not {*docs.glob("*.md"), *docs.glob("reference/*.md")} - linked - unlisted
+
+
 def test_each_warning_has_the_heading_that_it_links_to():
     code = "".join(path.read_text(encoding="utf-8") for path in (ROOT / "src").rglob("*.rs"))
     causes = set(re.findall(r'\.warn(?:_now)?\(\s*"(\w+)"', code))
