@@ -428,6 +428,8 @@ impl Run<'_> {
         self.end(whom, false);
         self.world.run(SECOND);
         self.again(whom, false, 0);
+        // The two members that have ended may have been all of the newcomer's seeds.
+        self.name();
         // Others take over the ban when the author's state is removed. Fewer members probe it if
         // some have no way to it, so that its death is found later.
         self.world.run(if self.mixes_versions { 90 } else { 60 } * SECOND);
