@@ -2121,6 +2121,9 @@ gossip_status gossip_shared_reject(gossip_node node,
 #define GOSSIP_SEND_ANY 0x1u
 // Flag of gossip_send: skip this node's own listeners.
 #define GOSSIP_SEND_NO_SELF 0x2u
+// Flag of gossip_send: if the named member is dead but within its message_grace, queue the message
+// instead of failing. Without backplane=on, that happens even without this flag.
+#define GOSSIP_SEND_WITH_GRACE 0x4u
 
 // Listens on a topic of 1 to 246 bytes until gossip_unsubscribe. The queue gets a
 // GOSSIP_EVENT_MESSAGE with `tag` for each message. A sender's messages arrive in order across all
@@ -2158,7 +2161,7 @@ gossip_status gossip_listen(gossip_node node,
 // - member: the id of the receiving member; NULL for all listeners, or one with GOSSIP_SEND_ANY.
 // - value_kind, value: as in gossip_set_plain, with a type_url of NULL or "". For a protobuf
 //   message, pass GOSSIP_VALUE_MESSAGE and its type_url. At most 4 MiB.
-// - flags: 0, or any of GOSSIP_SEND_ANY and GOSSIP_SEND_NO_SELF.
+// - flags: 0, or any of GOSSIP_SEND_ANY, GOSSIP_SEND_NO_SELF and GOSSIP_SEND_WITH_GRACE.
 // - receivers: receives the number of receiving members, which can be 0. May be NULL.
 //
 // A failure sends nothing: GOSSIP_ERR_NOT_READY (the node is not synced), GOSSIP_ERR_NOT_FOUND

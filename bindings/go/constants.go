@@ -227,3 +227,7 @@ const sendAny = C.GOSSIP_SEND_ANY
 
 // Flag of gossip_send: skip this node's own listeners.
 const sendNoSelf = C.GOSSIP_SEND_NO_SELF
+
+// Flag of gossip_send: if the named member is dead but within its message_grace, queue the message
+// instead of failing. Without backplane=on, that happens even without this flag.
+const sendWithGrace = C.GOSSIP_SEND_WITH_GRACE

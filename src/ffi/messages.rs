@@ -29,6 +29,11 @@ pub const GOSSIP_SUB_REPLIES: u32 = 32u32;
 pub const GOSSIP_SEND_ANY: u32 = 1u32;
 /// Flag of gossip_send: skip this node's own listeners.
 pub const GOSSIP_SEND_NO_SELF: u32 = 2u32;
+/// Flag of gossip_send: if the named member is dead but within its message_grace, queue the message
+/// instead of failing. Without backplane=on, that happens even without this flag.
+pub const GOSSIP_SEND_WITH_GRACE: u32 = 4u32;
+
+const SEND_FLAGS: u32 = GOSSIP_SEND_ANY | GOSSIP_SEND_NO_SELF | GOSSIP_SEND_WITH_GRACE;
 
 /// Reads a topic.
 ///
@@ -46,9 +51,10 @@ pub(super) unsafe fn topic<'a>(topic: *const c_char, len: usize) -> Result<&'a s
 /// # Safety
 /// `member` is NULL or ends with a NUL.
 pub(super) unsafe fn recipients<'a>(member: *const c_char, flags: u32) -> Result<To<'a>> {
-    let flags = input::flags(flags, GOSSIP_SEND_ANY | GOSSIP_SEND_NO_SELF)?;
+    let with_grace = input::flags(flags, SEND_FLAGS)? & GOSSIP_SEND_WITH_GRACE != 0;
     // SAFETY: as promised by the caller.
-    Ok(match (unsafe { input::member(member) }?, flags) {
+    Ok(match (unsafe { input::member(member) }?, flags & !GOSSIP_SEND_WITH_GRACE) {
+        (Some(id), 0 | GOSSIP_SEND_ANY) if with_grace => To::MemberWithGrace(id),
         (Some(id), 0 | GOSSIP_SEND_ANY) => To::Member(id),
         (Some(_), _) => {
             return Err(invalid("a message to a named member cannot exclude this node"));
@@ -65,7 +71,7 @@ pub(super) unsafe fn recipients<'a>(member: *const c_char, flags: u32) -> Result
 /// # Safety
 /// `key` has the given length, or ends with a NUL.
 pub(super) unsafe fn key_owner<'a>(key: *const c_void, len: usize, flags: u32) -> Result<To<'a>> {
-    let no_self = input::flags(flags, GOSSIP_SEND_ANY | GOSSIP_SEND_NO_SELF)? & GOSSIP_SEND_NO_SELF;
+    let no_self = input::flags(flags, SEND_FLAGS)? & GOSSIP_SEND_NO_SELF;
     // SAFETY: as promised by the caller.
     let key = unsafe { super::owners::key(key, len) }?;
     Ok(if no_self == 0 { To::Key(key) } else { To::OtherByKey(key) })
@@ -167,7 +173,7 @@ pub unsafe extern "C" fn gossip_listen(
 /// - member: the id of the receiving member; NULL for all listeners, or one with GOSSIP_SEND_ANY.
 /// - value_kind, value: as in gossip_set_plain, with a type_url of NULL or "". For a protobuf
 ///   message, pass GOSSIP_VALUE_MESSAGE and its type_url. At most 4 MiB.
-/// - flags: 0, or any of GOSSIP_SEND_ANY and GOSSIP_SEND_NO_SELF.
+/// - flags: 0, or any of GOSSIP_SEND_ANY, GOSSIP_SEND_NO_SELF and GOSSIP_SEND_WITH_GRACE.
 /// - receivers: receives the number of receiving members, which can be 0. May be NULL.
 ///
 /// A failure sends nothing: GOSSIP_ERR_NOT_READY (the node is not synced), GOSSIP_ERR_NOT_FOUND

@@ -20,12 +20,22 @@ pub enum To<'a> {
     Key(&'a [u8]),
     /// Like [`To::Key`], but as if this node did not listen.
     OtherByKey(&'a [u8]),
+    /// Like [`To::Member`], but a message is queued for a dead member within its `message_grace`
+    /// even with `backplane=on`.
+    MemberWithGrace(&'a str),
 }
 
 impl<'a> To<'a> {
     /// [`To::Key`] for a string or bytes.
     pub fn key(key: &'a (impl AsRef<[u8]> + ?Sized)) -> To<'a> {
         To::Key(key.as_ref())
+    }
+
+    pub(crate) fn member(self) -> Option<&'a str> {
+        match self {
+            To::Member(id) | To::MemberWithGrace(id) => Some(id),
+            _ => None,
+        }
     }
 
     pub(crate) fn routing_key(self) -> Option<&'a [u8]> {

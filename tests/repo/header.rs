@@ -169,6 +169,7 @@ fn header_constants_match_library() {
         ("GOSSIP_SUB_REPLIES", ffi::messages::GOSSIP_SUB_REPLIES),
         ("GOSSIP_SEND_ANY", ffi::messages::GOSSIP_SEND_ANY),
         ("GOSSIP_SEND_NO_SELF", ffi::messages::GOSSIP_SEND_NO_SELF),
+        ("GOSSIP_SEND_WITH_GRACE", ffi::messages::GOSSIP_SEND_WITH_GRACE),
         ("GOSSIP_OWNERS_ZONES", ffi::owners::GOSSIP_OWNERS_ZONES),
         ("GOSSIP_WATCH_NEXT", ffi::watch::GOSSIP_WATCH_NEXT),
         ("GOSSIP_WATCH_BRIEF", ffi::watch::GOSSIP_WATCH_BRIEF),

@@ -34,6 +34,10 @@ struct send_to {
     static send_to all() { return {std::nullopt, 0}; }
     static send_to any() { return {std::nullopt, GOSSIP_SEND_ANY}; }
     static send_to member(std::string_view member_id) { return {member_id, 0}; }
+    /// Queues a message for a dead member within its message_grace, even with backplane=on.
+    static send_to member_with_grace(std::string_view member_id) {
+        return {member_id, GOSSIP_SEND_WITH_GRACE};
+    }
     static send_to_key key(std::string_view routing_key) { return send_to_key(routing_key); }
     send_to no_self() const { return {id, flags | GOSSIP_SEND_NO_SELF}; }
 };

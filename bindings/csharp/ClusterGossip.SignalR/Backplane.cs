@@ -88,8 +88,9 @@ internal sealed class Backplane(
     internal Task SendAsync(Envelope envelope, string? to, CancellationToken token)
     {
         byte[] data = envelope.Encode();
-        return WhenReadyAsync(
-            data.Length, () => node.Send(topic, data, to, noSelf: to == null), token);
+        int Send() =>
+            to == null ? node.Send(topic, data, noSelf: true) : node.SendWithGrace(topic, data, to);
+        return WhenReadyAsync(data.Length, Send, token);
     }
 
     /// <summary>Like <see cref="SendAsync"/>, but skips a server that is gone.</summary>

@@ -58,6 +58,17 @@ namespace ClusterGossip
         }
 
         /// <summary>
+        /// Sends to a member. If the member is dead but within its <c>message_grace</c>, queues the
+        /// message and returns 0, even if this node is a backplane.
+        /// </summary>
+        public int SendWithGrace(string topic, object value, string to)
+        {
+            NewValue made = NewValue.Of(value, Codecs);
+            return Calls.gossip_send(this, to ?? throw new ArgumentNullException(nameof(to)), topic,
+                (int)made.Kind, made.TypeUrl, made.Content, Constants.SendWithGrace);
+        }
+
+        /// <summary>
         /// Sends a request to any one listener, or to a member, and returns the reply. Fails with
         /// NotFound if no handler received the request, RequestFailed if the handler failed, or
         /// Timeout. The timeout is 5 s by default, and at most 60 s.

@@ -53,7 +53,9 @@ impl<'a> Outgoing<'a> {
             ("listens", "listen")
         };
         let who = match self.to {
-            To::Member(id) => format!("member {} is not present, or does not {to_do}", shown(id)),
+            To::Member(id) | To::MemberWithGrace(id) => {
+                format!("member {} is not present, or does not {to_do}", shown(id))
+            }
             To::Others | To::AnyOther => format!("no other member {does}"),
             To::All | To::Any => format!("no member {does}"),
             To::Key(_) => format!("no member with a weight above 0 {does}"),
@@ -224,7 +226,7 @@ impl Store {
         self.find_receivers(&mut routing, &message, is_request, &[]);
         let count = routing.receivers.len();
         let present = count - routing.kept;
-        if count == 0 && (is_request || matches!(message.to, To::Member(_))) {
+        if count == 0 && (is_request || message.to.member().is_some()) {
             return Err(message.no_listener(is_request));
         }
         let envelope = message.envelope(prepare(&routing.receivers));
@@ -249,6 +251,15 @@ impl Store {
         routing.receivers.pop().filter(|life| !refused.contains(life))
     }
 
+    fn is_kept_during_grace(&self, message: &Outgoing<'_>) -> bool {
+        match message.to {
+            // A backplane has a grace by default, so the caller may not know of it, and may rely
+            // on `NotFound` to try another member.
+            To::Member(_) => !self.settings().backplane,
+            _ => !message.is_for_one(),
+        }
+    }
+
     fn find_receivers(
         &self,
         routing: &mut Routing,
@@ -265,7 +276,7 @@ impl Store {
                 receivers.push(interest.head().life.nonce);
             }
         };
-        if let To::Member(id) = message.to {
+        if let Some(id) = message.to.member() {
             let interest = self.members.find(id).and_then(|(life, _)| self.shards.get(key, life));
             interest.iter().for_each(add);
         } else {
@@ -276,7 +287,7 @@ impl Store {
                 && self.hub.has_listener(message.topic, Audience { is_local: true, is_request })
         };
         receivers.retain(|life| *life != self.own || includes_self());
-        let can_wait = !is_request && !message.is_for_one();
+        let can_wait = !is_request && self.is_kept_during_grace(message);
         *kept = 0;
         self.members.with_reach(|reach| {
             receivers.retain(|life| match reach(*life) {
@@ -295,9 +306,9 @@ impl Store {
         }
         // A leaving node has withdrawn its topics, but its handlers may still need each other.
         if self.is_leaving() && !receivers.contains(&self.own) && includes_self() {
-            let is_addressed = match message.to {
-                To::Member(id) => id == self.own_life().id.as_str(),
-                _ => !message.is_for_one() || receivers.is_empty(),
+            let is_addressed = match message.to.member() {
+                Some(id) => id == self.own_life().id.as_str(),
+                None => !message.is_for_one() || receivers.is_empty(),
             };
             receivers.extend(is_addressed.then_some(self.own));
         }

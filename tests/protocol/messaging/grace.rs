@@ -84,6 +84,19 @@ fn member_within_its_grace_gets_named_messages_but_no_work_and_delays_nobody() {
 }
 
 #[test]
+fn backplane_queues_a_named_message_only_on_request() {
+    let mut world = deployment(0);
+    world.base.backplane = true;
+    world.base.message_grace = GRACE;
+    let mut test = Test::in_world(0, world, 4);
+    test.cut_off();
+    assert_eq!(test.send(To::Member("m3"), 8), Err(Status::NotFound));
+    assert_eq!(test.send(To::MemberWithGrace("m3"), 8), Ok(0));
+    test.reunite();
+    test.expect(1);
+}
+
+#[test]
 fn outage_beyond_the_grace_frees_the_buffer_and_causes_a_gap() {
     let mut test = Test::with_grace(0, 10 * SECOND, LARGE);
     test.cut_off();

@@ -282,6 +282,12 @@ namespace ClusterGossip.Interop
 
         /// <summary>Flag of gossip_send: skip this node's own listeners.</summary>
         internal const uint SendNoSelf = 0x2;
+
+        /// <summary>
+        /// Flag of gossip_send: if the named member is dead but within its message_grace, queue the
+        /// message instead of failing. Without backplane=on, that happens even without this flag.
+        /// </summary>
+        internal const uint SendWithGrace = 0x4;
     }
 
     /// <summary>

@@ -58,6 +58,7 @@ export declare const SHARE_DEFAULT = 2;
 export declare const SUB_REPLIES = 32;
 export declare const SEND_ANY = 1;
 export declare const SEND_NO_SELF = 2;
+export declare const SEND_WITH_GRACE = 4;
 export declare const ErrorCode: {
     OK: number;
     INVALID_ARGUMENT: number;
@@ -241,6 +242,11 @@ export interface SendFlags {
     any?: boolean;
     /** Flag of gossip_send: skip this node's own listeners. */
     noSelf?: boolean;
+    /**
+     * Flag of gossip_send: if the named member is dead but within its message_grace, queue the
+     * message instead of failing. Without backplane=on, that happens even without this flag.
+     */
+    withGrace?: boolean;
 }
 export declare const sendFlags: (options: SendFlags) => number;
 export interface SetFlags {

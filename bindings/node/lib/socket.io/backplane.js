@@ -125,7 +125,8 @@ class Backplane {
             // Waiting for warnings would keep a script alive.
             if (this.writeOnly)
                 this.warnings?.poll().forEach(this.logWarning);
-            this.node.send(this.topic, data, to ? { to } : { noSelf: !this.writeOnly });
+            const receivers = to ? { to, withGrace: true } : { noSelf: !this.writeOnly };
+            this.node.send(this.topic, data, receivers);
         }, (error) => {
             this.hasDropped = true;
             if (this.writeOnly)

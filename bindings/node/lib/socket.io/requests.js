@@ -98,7 +98,8 @@ class Request {
             const asked = watch === undefined ? [] : c.gossip_watch_replies(watch);
             const skipped = new Set([node.id, ...asked.map(({ member }) => member)]);
             for (const to of node.listenersWithGrace(topic).filter((id) => !skipped.has(id))) {
-                (0, errors_1.attempt)(() => node.send(topic, parser.encode([this.namespace, ...event]), { to }), "NOT_FOUND");
+                const data = parser.encode([this.namespace, ...event]);
+                (0, errors_1.attempt)(() => node.send(topic, data, { to, withGrace: true }), "NOT_FOUND");
             }
         }
         catch (error) {

@@ -60,6 +60,7 @@ export const SHARE_DEFAULT = 2;
 export const SUB_REPLIES = 0x20;
 export const SEND_ANY = 0x1;
 export const SEND_NO_SELF = 0x2;
+export const SEND_WITH_GRACE = 0x4;
 
 export const ErrorCode = {
   OK: 0,
@@ -316,12 +317,18 @@ export interface SendFlags {
   any?: boolean;
   /** Flag of gossip_send: skip this node's own listeners. */
   noSelf?: boolean;
+  /**
+   * Flag of gossip_send: if the named member is dead but within its message_grace, queue the
+   * message instead of failing. Without backplane=on, that happens even without this flag.
+   */
+  withGrace?: boolean;
 }
 export const sendFlags = (options: SendFlags): number => {
   named(options);
   return (
     (options.any ? 0x1 : 0) |
-    (options.noSelf ? 0x2 : 0)
+    (options.noSelf ? 0x2 : 0) |
+    (options.withGrace ? 0x4 : 0)
   );
 };
 

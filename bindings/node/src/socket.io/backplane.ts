@@ -140,7 +140,8 @@ export class Backplane {
       () => {
         // Waiting for warnings would keep a script alive.
         if (this.writeOnly) this.warnings?.poll().forEach(this.logWarning);
-        this.node.send(this.topic, data, to ? { to } : { noSelf: !this.writeOnly });
+        const receivers = to ? { to, withGrace: true } : { noSelf: !this.writeOnly };
+        this.node.send(this.topic, data, receivers);
       },
       (error) => {
         this.hasDropped = true;

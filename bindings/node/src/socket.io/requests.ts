@@ -82,10 +82,8 @@ export class Request {
       const asked = watch === undefined ? [] : c.gossip_watch_replies(watch);
       const skipped = new Set([node.id, ...asked.map(({ member }) => member)]);
       for (const to of node.listenersWithGrace(topic).filter((id) => !skipped.has(id))) {
-        attempt(
-          () => node.send(topic, parser.encode([this.namespace, ...event]), { to }),
-          "NOT_FOUND",
-        );
+        const data = parser.encode([this.namespace, ...event]);
+        attempt(() => node.send(topic, data, { to, withGrace: true }), "NOT_FOUND");
       }
     } catch (error) {
       // The outbox would retry, and repeat the event on the other servers.

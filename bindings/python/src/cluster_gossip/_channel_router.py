@@ -83,7 +83,7 @@ def send_to_one_with_grace(node: Node, topic: str, data: bytes) -> int:
     for member in members:
         # Its grace may have just ended.
         with suppress(errors.NotFoundError):
-            node.send(topic, data, to=member)
+            node.send(topic, data, to=member, with_grace=True)
             return 1
     return 0
 

@@ -132,13 +132,15 @@ class Messaging(OpenNode):
         key: Key | None = None,
         any_one: bool = False,
         no_self: bool = False,
+        with_grace: bool = False,
     ) -> int:
         """Sends to all listeners, to any one, or to a member. Returns the number of receivers.
 
         With ``key``, it sends to the listening member that owns this routing key.
+        With ``with_grace``, a backplane queues for the member ``to`` during its ``message_grace``.
         Never waits. After a :class:`LimitError`, call :meth:`wait_send_room` and send again.
         """
-        flags = _flags(any_one, no_self)
+        flags = _flags(any_one, no_self) | (_constants.SEND_WITH_GRACE if with_grace else 0)
         if key is None:
             return _calls.gossip_send(self._id, to, topic, *_encode(value), flags)
         _check_receiver(to, key)

@@ -189,7 +189,7 @@ impl Messengers {
         let receivers: Vec<usize> = match to {
             To::All => audience.iter().copied().collect(),
             To::Others => audience.iter().copied().filter(|other| *other != node).collect(),
-            To::Member(id) => find(id).into_iter().collect(),
+            To::Member(id) | To::MemberWithGrace(id) => find(id).into_iter().collect(),
             _ => Vec::new(),
         };
         for receiver in receivers {
