@@ -178,6 +178,8 @@ def play_readme(desk, page):
     alice.press_ctrl_c()
     alice.ends()
     bob.shows(lines)
+    # A process that starts later gets the current flag, not the default.
+    desk.start(command.replace("bob", "carol")).prints(lines[2])
     bob.press_ctrl_c()
     bob.ends()
     bob.shows(lines)
