@@ -28,10 +28,15 @@ fn schedule(node: &Node, lead: Lead<'_>, path: &str) -> Result<(), Box<dyn Error
 
 /// Leaving ends the term, and waits for a running report.
 #[cfg(unix)]
+#[allow(unsafe_code, reason = "only libc can tell whether a signal is ignored")]
 fn leave_on_signals(node: Node) -> std::io::Result<()> {
     use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM};
 
-    let mut signals = signal_hook::iterator::Signals::new([SIGINT, SIGTERM, SIGHUP])?;
+    let mut signals = signal_hook::iterator::Signals::new([SIGINT, SIGTERM])?;
+    // SAFETY: this installs no handler. Under nohup, SIGHUP is already ignored and stays ignored.
+    if unsafe { libc::signal(SIGHUP, libc::SIG_IGN) } != libc::SIG_IGN {
+        signals.add_signal(SIGHUP)?;
+    }
     std::thread::spawn(move || signals.forever().next().map(|_| node.leave(None)));
     Ok(())
 }

@@ -27,6 +27,8 @@ UNLINTED = Path("tools/lint/unlinted.txt")
 SLOW_MODULES = ("tests/outside/", "benches/incidents/", "benches/jobs/", "benches/servers/go/")
 # Programs of the releases never change, so `make test` does not lint them again.
 FROZEN = "tests/compat/releases/"
+# Only `make test-all` builds and lints these programs.
+SLOW_EXAMPLES = ("examples/basics/", "examples/opentelemetry/")
 # Besides the sources of its language, these files can change a linter's result.
 CONFIGURATION = re.compile(
     r"^tools/(lint/|setup/)?[^/]+$"
@@ -237,7 +239,7 @@ def files_of_repository() -> Iterator[Path]:
         sys.exit(f"{UNLINTED} lists {', '.join(gone)}: correct or remove the line")
     left_out = tuple(filter(is_left_out, SLOW_MODULES))
     for name in map(str, all_files()):
-        if name.startswith(FROZEN) and not os.environ.get("TEST_ALL"):
+        if name.startswith((FROZEN, *SLOW_EXAMPLES)) and not os.environ.get("TEST_ALL"):
             continue
         if name.startswith(left_out) and name.endswith(".go"):
             continue

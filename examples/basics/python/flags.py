@@ -1,0 +1,21 @@
+"""Reads a feature flag, and reacts when it changes."""
+
+from contextlib import suppress
+from threading import Event
+
+from cluster_gossip import Change, Node, leave_on_signals
+
+
+def show(_change: Change) -> None:
+    # A local read. It returns the default if the flag is missing or is not a boolean.
+    is_on = node.shared_value("flags/checkout", default=False)
+    print("checkout is", "on" if is_on else "off", flush=True)
+
+
+leave_on_signals()
+with Node.from_env() as node, suppress(KeyboardInterrupt):
+    node.log_to()
+    node.share_default("flags/checkout", value=False)  # never overwrites an operator's change
+    node.wait_synced()  # until then, reads return the default
+    with node.view_shared("flags/", added=show, changed=show, removed=show):
+        Event().wait()  # your application runs here

@@ -1,0 +1,24 @@
+"""Sends a message to all replicas, and prints the messages that arrive."""
+
+import sys
+from contextlib import suppress
+from threading import Event
+
+from cluster_gossip import Change, Node, leave_on_signals
+
+
+def on_news(message: Change) -> None:
+    # An exception is logged, and the listener continues.
+    if message.gap:
+        print("some messages were lost", flush=True)
+    else:
+        print(message.member, "says", message.as_type(str), flush=True)
+
+
+leave_on_signals()
+with Node.from_env() as node, suppress(KeyboardInterrupt):
+    node.log_to()
+    node.on_message("news", on_news)
+    node.wait_listening()
+    node.send("news", sys.argv[1])
+    Event().wait()  # your application runs here
