@@ -265,6 +265,7 @@ esac
 if is_for test-all; then
     python_tools build/venv-recipes tools/setup/requirements-recipes.txt
     python_tools build/venv-servers tools/setup/requirements-servers.txt
+    python_tools build/venv-opentelemetry tools/setup/requirements-opentelemetry.txt
 fi
 
 # conda_tools FOLDER PACKAGE...: installs programs from conda-forge, unless they are there
@@ -321,6 +322,7 @@ if is_for node demo test bench lint; then
     is_for dist dist-test || npm_packages .
     ! is_for test-all || npm_packages tests/dashboard
     ! is_for test-all || npm_packages tools/setup/pm2
+    ! is_for test-all || npm_packages tools/setup/opentelemetry
 fi
 
 if is_for windows; then
