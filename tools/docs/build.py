@@ -14,6 +14,8 @@ import shutil
 import subprocess
 from pathlib import Path
 
+from examples import with_tabs
+
 ROOT = Path(__file__).resolve().parents[2]
 WORK = ROOT / "build" / "docs"
 PAGES = WORK / "pages"
@@ -93,7 +95,7 @@ def copy_pages() -> None:
                 return link[0]
             return f"{SOURCES}/{found}"
 
-        page.write_text(LINK.sub(point, (ROOT / name).read_text()))
+        page.write_text(with_tabs(LINK.sub(point, (ROOT / name).read_text())))
     with open(PAGES / "docs" / "site" / "references.md", "a") as page:
         page.write(REFERENCES)
     for name in run("git", "ls-files", "docs").split():
@@ -106,7 +108,8 @@ def build_pages() -> None:
     go = run("go", "run", "tools/docs/go_reference.go", "bindings/go")
     (PAGES / "reference").mkdir()
     (PAGES / "reference" / "go.md").write_text(go)
-    shutil.copy(ROOT / "docs" / "site" / "book.toml", WORK)
+    for name in ("book.toml", "tabs.css", "tabs.js"):
+        shutil.copy(ROOT / "docs" / "site" / name, WORK)
     run("mdbook-mermaid", "install", WORK)
     run("mdbook", "build", WORK, "--dest-dir", SITE)
 

@@ -58,8 +58,8 @@ def builds(everything: bool) -> list[Step]:
         Step("build-releases", f"{PYTHON} tests/compat/checkout.py", "setup", computes=True),
         Step("build-cli", "make build", "build", computes=True, holds="release"),
         Step(
-            "build-cron",
-            "cargo build --locked --example cron",
+            "build-examples",
+            "cargo build --locked --example={state,flags,cron,messages,request,shutdown}",
             "build-rust",
             computes=True,
             holds="debug",
@@ -99,7 +99,7 @@ def suites(everything: bool) -> list[Step]:
         python(
             "readme",
             "tests/manual/test_readme.py tests/manual/test_patterns.py"
-            " tests/deployments/test_recipes.py",
+            " tests/manual/test_shown_examples.py tests/deployments/test_recipes.py",
             "build-hosts build-rust",
         ),
         python("demo", "tests/manual/test_demo.py", holds="release"),
@@ -148,7 +148,14 @@ def suites(everything: bool) -> list[Step]:
         Step("dashboard", "tests/dashboard/test.sh", "setup build-cli", closing_line),
         python("testing-page", "tests/manual/test_testing_page.py", "setup build build-go"),
         python("recipes", "tests/deployments/test_recipe_schemas.py", "setup"),
-        python("cron", "tests/manual/test_cron.py", "build-go build-csharp build-cron"),
+        python("examples", "tests/manual/test_examples.py", "build-go build-csharp build-examples"),
+        Step(
+            "opentelemetry",
+            "build/venv-opentelemetry/bin/pytest -q -p no:cacheprovider"
+            " tests/manual/test_opentelemetry.py",
+            "build-go",
+            pytest,
+        ),
         python("lead", "cli/tests/test_lead.py", "setup build-cli"),
         python("servers", "tests/deployments/test_servers.py", "setup build"),
         Step(
