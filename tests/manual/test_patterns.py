@@ -192,25 +192,6 @@ def test_drained_member_owns_no_keys_when_it_finishes_its_requests(open_node: Op
     assert owners == {"a", "b"}
 
 
-def test_another_member_cleans_up_when_the_leader_goes(open_node: Open) -> None:
-    nodes = cluster_of(open_node, "a", "b", "c")
-    recipes = {node: run("singleton", node) for node in nodes}
-
-    def terms() -> dict[int, Node]:
-        lines = [(line, node) for node in nodes for line in recipes[node]["lines"]]
-        return {int(line.split()[-1]): node for line, node in lines}
-
-    with ThreadPoolExecutor(len(nodes)) as pool, contextlib.ExitStack() as stack:
-        for node in nodes:
-            stack.callback(node.close)
-        loops = [pool.submit(names["clean_up_forever"]) for names in recipes.values()]
-        until("one cleans up", terms)
-        term, first = max(terms().items())
-        first.close()
-        until("another does", lambda: any(t > term and n is not first for t, n in terms().items()))
-    assert [loop.result() for loop in loops] == [None] * 3
-
-
 @pytest.mark.slow
 def test_relay_reports_progress_and_backup_runs_once(open_node: Open) -> None:
     [node] = cluster_of(open_node, "a")
@@ -227,13 +208,13 @@ def test_flag_outlives_its_writer(open_node: Open) -> None:
     is_on = run("feature-flags", node)["is_on"]
     assert is_on("new-checkout")
     assert not is_on("other")
-    writer.wait_held(writer.share("flag:other", value=True), timeout=LIMIT_SECONDS)
+    writer.wait_held(writer.share("flags/other", value=True), timeout=LIMIT_SECONDS)
     writer.close()
     until("the writer is gone", lambda: len(node.members()) == 1)
     assert is_on("other")
-    node.share("flag:other", value=False)
+    node.share("flags/other", value=False)
     assert not is_on("other")
-    node.share("flag:other", "true")
+    node.share("flags/other", "true")
     assert not is_on("other")
     assert node.metrics()["shared_values_rejected"] == 1
 

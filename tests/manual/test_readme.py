@@ -338,13 +338,21 @@ def test_broadcast_reaches_early_and_late_subscribers(desk):
     desk.start(command).shows(lines)
 
 
-def test_worker_gets_a_message_and_a_request(desk):
-    page = desk.open("docs/messages.md")
-    ((command, lines),) = page.transcript("worker")
-    worker = desk.start(command)
-    worker.shows(lines[:1])
-    desk.play(page, "client")
-    worker.shows(lines)
+@pytest.mark.parametrize(
+    "guide, name", [("state", "state"), ("messages", "messages"), ("messages", "request")]
+)
+def test_example_of_a_guide_prints_what_the_page_shows(desk, guide, name):
+    (export, _), (command, lines) = desk.open(f"docs/{guide}.md").transcript(name)
+    desk.start(f"{export}\n{command}").shows(lines)
+
+
+def test_flag_of_the_guide_follows_the_cli(desk):
+    page = desk.open("docs/shared.md")
+    (export, _), (command, lines) = page.transcript("flags")
+    program = desk.start(f"{export}\n{command}")
+    program.shows(lines[:1])
+    desk.start(page.blocks["turn-on"]).ends()
+    program.shows(lines)
 
 
 def test_subscription_without_initial_leaves_out_kept_messages():
@@ -358,8 +366,6 @@ def test_subscription_without_initial_leaves_out_kept_messages():
 @pytest.mark.parametrize(
     "page, name",
     [
-        ("state", "state"),
-        ("shared", "flags"),
         ("shared", "durable"),
         ("events", "events"),
         ("owners", "shards"),
