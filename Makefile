@@ -243,5 +243,5 @@ dist-test: ## Installs in each way of docs/install.md, and runs programs that sh
 
 clean: ## Removes everything that was built.
 	rm -rf target build dist tests/bindgen/target tests/model/target tests/fuzz/target
-	rm -rf node_modules tools/setup/pm2/node_modules bindings/node/native
+	rm -rf node_modules tools/setup/*/node_modules bindings/node/native
 	find . -name __pycache__ -type d -prune -exec rm -rf {} +

@@ -1,4 +1,4 @@
-"""Builds the npm tarball, which contains each platform's library and has no install script."""
+"""Builds the npm tarball, which has each platform's library and CLI, and no install script."""
 
 from __future__ import annotations
 
@@ -19,13 +19,15 @@ def folder_name(platform: Platform) -> str:
 def build_all() -> None:
     package = WORK / "npm"
     shutil.rmtree(package, ignore_errors=True)
-    shutil.copytree(ROOT / "bindings/node/lib", package / "bindings/node/lib")
+    for folder in ("bindings/node/bin", "bindings/node/lib"):
+        shutil.copytree(ROOT / folder, package / folder)
     for path in (ROOT / "bindings/node/README.md", *LICENSES):
         shutil.copy(path, package)
     for platform in PLATFORMS:
         native = package / "bindings/node/native" / folder_name(platform)
         native.mkdir(parents=True)
         shutil.copy(platform.folder / platform.shared, native)
+        shutil.copy(platform.command, native)
     manifest = json.loads((ROOT / "package.json").read_text(encoding="utf-8"))
     for key in ("scripts", "devDependencies", "prettier", "files"):
         del manifest[key]

@@ -324,6 +324,11 @@ if is_for node demo test bench lint; then
     ! is_for test-all || npm_packages tools/setup/pm2
     ! is_for test-all || npm_packages tools/setup/opentelemetry
 fi
+if is_for node-current; then
+    # The current npm does not run on the oldest Node.js that the binding supports.
+    conda_tools build/node-current "nodejs >=24.15,<25"
+    PATH=$PWD/build/node-current/bin:$PATH npm_packages tools/setup/package-managers
+fi
 
 if is_for windows; then
     conda_tools build/dns "consul 1.*" "coredns 1.*"

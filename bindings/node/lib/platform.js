@@ -2,8 +2,9 @@
 "use strict";
 var _a;
 Object.defineProperty(exports, "__esModule", { value: true });
-exports.bundledPaths = exports.systemName = exports.fileName = void 0;
-// The library's file names on this platform. The install script uses them too.
+exports.cliName = exports.bundledPaths = exports.systemName = exports.fileName = void 0;
+exports.isMusl = isMusl;
+// The file names of the library and the CLI on this platform. The install script uses them too.
 const node_path_1 = require("node:path");
 const NAMES = {
     darwin: ["libcluster_gossip.dylib", "libcluster_gossip.1.dylib"],
@@ -14,3 +15,10 @@ _a = NAMES[process.platform] ?? ELF, exports.fileName = _a[0], exports.systemNam
 // The musl build comes first: glibc refuses to load it, whereas musl may accept the glibc build.
 const folder = (0, node_path_1.join)(__dirname, "../native", `${process.platform}-${process.arch}`);
 exports.bundledPaths = [(0, node_path_1.join)(`${folder}-musl`, exports.fileName), (0, node_path_1.join)(folder, exports.fileName)];
+exports.cliName = process.platform === "win32" ? "cluster-gossip.exe" : "cluster-gossip";
+function isMusl() {
+    if (process.platform !== "linux")
+        return false;
+    const { header } = process.report.getReport();
+    return !header.glibcVersionRuntime;
+}

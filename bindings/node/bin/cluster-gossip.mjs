@@ -1,0 +1,4 @@
+#!/usr/bin/env node
+import { runCli } from "../lib/cli.js";
+
+runCli(process.argv.slice(2));
