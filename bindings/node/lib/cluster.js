@@ -41,7 +41,9 @@ const convert_1 = require("./convert");
 const c = __importStar(require("./generated/calls"));
 const k = __importStar(require("./generated/constants"));
 const messages_1 = require("./messages");
+const options_1 = require("./options");
 const wait_1 = require("./wait");
+const OWNER_OPTIONS = { count: true, tag: true, zones: true };
 const byName = (rows) => Object.fromEntries(rows.map(([n, name = ""]) => [name, n]));
 /** Everything that a node offers on any thread. */
 class AttachedNode extends messages_1.Messaging {
@@ -51,10 +53,12 @@ class AttachedNode extends messages_1.Messaging {
     address = this.me.address;
     /** Lists the members, including this node. */
     members(options = {}) {
+        (0, options_1.checkOptions)("members", options, { departed: true });
         return c.gossip_members_get(this.handle, k.getFlags(options));
     }
     /** Waits until `holders` (default: all members) have the write with this sequence number. */
     async waitHeld(seq, options = {}) {
+        (0, options_1.checkOptions)("waitHeld", options, { ...wait_1.WAIT_OPTIONS, holders: true });
         let { holders = "all" } = options;
         const ids = typeof holders === "object" ? (0, convert_1.cStrings)(holders, "a holder") : undefined;
         if (typeof holders === "number")
@@ -75,6 +79,7 @@ class AttachedNode extends messages_1.Messaging {
     }
     /** Returns the `count` owners of a key, primary first. Throws `NOT_READY` until synced. */
     owners(key, how = {}) {
+        (0, options_1.checkOptions)("owners", how, OWNER_OPTIONS);
         return c.gossip_owners(this.handle, key, how.count ?? 1, how.tag, k.ownersFlags(how));
     }
     /** Whether this node is among the owners of a key. */
@@ -83,15 +88,18 @@ class AttachedNode extends messages_1.Messaging {
     }
     /** This node's rank among the owners of a key, starting at 1, or 0 if it is not an owner. */
     ownerPlace(key, how = {}) {
+        (0, options_1.checkOptions)("owns or ownerPlace", how, OWNER_OPTIONS);
         return c.gossip_owns(this.handle, key, how.count ?? 1, how.tag, k.ownersFlags(how));
     }
     /** Subscribes to notifications that some keys may have new owners. */
     ownersChanges(options = {}) {
+        (0, options_1.checkOptions)("ownersChanges", options, { tag: true, signal: true });
         return new changes_1.Changes((to) => c.gossip_owners_queue(this.handle, options.tag, to, 0), options);
     }
     /** Bans a member ID for `duration` milliseconds, or until `unban`. */
     ban(member, options = {}) {
-        c.gossip_ban_with(this.handle, member, (0, convert_1.named)(options).reason ?? "", options.duration ?? 0);
+        (0, options_1.checkOptions)("ban", options, { reason: true, duration: true });
+        c.gossip_ban_with(this.handle, member, options.reason ?? "", options.duration ?? 0);
     }
     /** Lists the active bans. */
     bans() {

@@ -40,6 +40,8 @@ exports.open = open;
 // Converts settings to the strings that the library parses.
 const convert_1 = require("./convert");
 const c = __importStar(require("./generated/calls"));
+const options_1 = require("./options");
+const SOURCE_OPTIONS = { text: true, file: true, load: true, env: true };
 const snakeCase = (name) => name.replace(/[A-Z]/g, "_$&").toLowerCase();
 exports.snakeCase = snakeCase;
 const isScalar = (value) => ["string", "number", "bigint"].includes(typeof value);
@@ -65,7 +67,9 @@ function asPairs(settings) {
     return given.map(([name, value]) => [(0, exports.snakeCase)(name), asText(name, value)]);
 }
 function open(settings, sources, start = c.gossip_open) {
-    const { text, file, load, env } = sources;
+    const { text, file, load, env } = (0, options_1.checkOptions)("the second argument of new Node", sources, SOURCE_OPTIONS);
+    if (load)
+        (0, options_1.checkOptions)("load", load, { path: true, section: true, format: true });
     const config = c.gossip_config_new();
     try {
         if (text !== undefined)
@@ -73,7 +77,7 @@ function open(settings, sources, start = c.gossip_open) {
         if (file !== undefined)
             c.gossip_config_read_file(config, file);
         if (load)
-            c.gossip_config_load(config, (0, convert_1.named)(load).path, load.section ?? "", load.format ?? "");
+            c.gossip_config_load(config, load.path, load.section ?? "", load.format ?? "");
         const variables = Object.entries(env ? process.env : {}).map((pair) => pair.join("="));
         if (env)
             c.gossip_config_read_env(config, (0, convert_1.cStrings)(variables, "the environment"));

@@ -36,17 +36,18 @@ var __importStar = (this && this.__importStar) || (function () {
 Object.defineProperty(exports, "__esModule", { value: true });
 exports.Consensus = void 0;
 const changes_1 = require("./changes");
-const convert_1 = require("./convert");
 const errors_1 = require("./errors");
 const c = __importStar(require("./generated/calls"));
 const k = __importStar(require("./generated/constants"));
+const options_1 = require("./options");
 const wait_1 = require("./wait");
 /** Watches whether all members have the same value. Close it after use. */
 class Consensus {
     watch;
     /** @internal */
     constructor(node, key, options = {}) {
-        const { part, also = {}, minMembers = 0, tag } = (0, convert_1.named)(options);
+        (0, options_1.checkOptions)("consensus", options, { part: true, also: true, minMembers: true, tag: true });
+        const { part, also = {}, minMembers = 0, tag } = options;
         const field = typeof part === "function" ? "?" : part;
         this.watch = c.gossip_watch_consensus(node, key, field, minMembers, tag);
         try {
@@ -66,11 +67,13 @@ class Consensus {
     }
     /** Waits for agreement. With `next`, waits for an agreement that was not returned before. */
     async wait(how = {}) {
+        (0, options_1.checkOptions)("consensus.wait", how, { ...wait_1.WAIT_OPTIONS, next: true });
         const look = (brief) => c.gossip_watch_wait(this.watch, brief | k.watchFlags(how), 0);
         return (await (0, wait_1.wait)(this.watch, how, look))[0];
     }
     /** Subscribes to agreement being reached, changed or lost. */
-    changes(options) {
+    changes(options = {}) {
+        (0, options_1.checkOptions)("consensus.changes", options, { signal: true });
         return this.subscribe(k.Kind.consensus, options);
     }
     close() {

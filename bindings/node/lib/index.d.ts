@@ -9,10 +9,12 @@ export type { ErrorCode, Kind, MemberStatus, Merge, NodeState } from "./generate
 export type { Change, Entry, Member, Topology } from "./generated/records";
 export * from "./generated/settings";
 export type { Lead, LeaderOptions, Work } from "./leader";
-export type { ListenOptions, Reply, RequestHandler, RequestOptions, SendOptions } from "./messages";
+export { hasValue } from "./messages";
+export type { ListenOptions, Reply, ReplyOf, RequestHandler, RequestOptions, SendOptions, } from "./messages";
 export { Node } from "./node";
 export { leaveOnSignals } from "./signals";
 export type { Filter, ReadOptions, WriteOptions } from "./state";
+export type * from "./typed";
 export { Any, Double, type Value } from "./values";
 export type { WaitOptions } from "./wait";
 /** The version of the native library. */

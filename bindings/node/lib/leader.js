@@ -43,10 +43,18 @@ const convert_1 = require("./convert");
 const errors_1 = require("./errors");
 const c = __importStar(require("./generated/calls"));
 const k = __importStar(require("./generated/constants"));
+const options_1 = require("./options");
 const wait_1 = require("./wait");
+const LEADER_OPTIONS = {
+    ...wait_1.WAIT_OPTIONS,
+    quorum: true,
+    lease: true,
+    watchdog: true,
+    retry: true,
+};
 /** Runs a job until it is over. A mode with a single term returns the work's result, if it ran. */
 async function campaign(node, name, mode, options, work) {
-    const { timeout, signal, retry } = (0, convert_1.named)(options);
+    const { timeout, signal, retry } = (0, options_1.checkOptions)("a leader job", options, LEADER_OPTIONS);
     (0, convert_1.callable)(work, "the work");
     const job = startJob(node, name, mode, options);
     let abortListener;

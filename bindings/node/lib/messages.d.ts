@@ -3,6 +3,7 @@ import type { Abortable, Changes } from "./changes";
 import * as k from "./generated/constants";
 import type { Change, Entry } from "./generated/records";
 import { State } from "./state";
+import type { ChangeOf, EntryOf, MessageOf } from "./typed";
 import { type Value } from "./values";
 export type ListenOptions = Abortable & Pick<k.SubFlags, "noSelf" | "replies">;
 /**
@@ -14,7 +15,7 @@ export type SendOptions = k.SendFlags & {
     key?: string | Uint8Array;
 };
 /** `timeout` is in milliseconds: 5,000 by default, and at most 60,000. */
-export type RequestOptions = Abortable & Omit<SendOptions, "any"> & {
+export type RequestOptions = Abortable & Omit<SendOptions, "any" | "withGrace"> & {
     timeout?: number;
 };
 /** One member's outcome in `requestAll`: a value, or the reason why it has none. */
@@ -24,7 +25,19 @@ export type Reply = {
     value: Value;
     reason: string;
 };
+/** An outcome whose value has type `T` if `status` is "ok". */
+export type ReplyOf<T extends Value> = (Omit<Reply, "value"> & {
+    status: "ok";
+    value: T;
+}) | (Reply & {
+    status: Exclude<k.ReplyStatus, "ok">;
+});
 export type RequestHandler = (request: Change) => Value | void | Promise<Value | void>;
+/**
+ * Tests the value of a reply. Returns false for `null`, and for the empty `Buffer` that arrives
+ * when a handler in any language returns nothing. Returns true for `0`, `false` and `""`.
+ */
+export declare function hasValue<T extends Value>(value: T | undefined): value is NonNullable<T>;
 /** Direct messages and requests. */
 export declare class Messaging extends State {
     /**
@@ -32,8 +45,13 @@ export declare class Messaging extends State {
      * A leaving node waits up to `leaveTimeout` for `on` or `for await` to handle the backlog.
      */
     listen(topic: string, options?: ListenOptions): Changes;
-    /** Replies to each request with the handler's result. An exception fails the request. */
+    listen<T extends Value>(topic: string, options?: ListenOptions): Changes<MessageOf<T>>;
+    /**
+     * Replies to each request with the handler's result, one request at a time. An exception fails
+     * the request. To reply with "nothing", return `null`; see `hasValue`.
+     */
     onRequest(topic: string, handler: RequestHandler, options?: Abortable): Changes;
+    onRequest<T extends Value>(topic: string, handler: (request: ChangeOf<T>) => ReturnType<RequestHandler>, options?: Abortable): Changes;
     /** Returns the IDs of the members that listen to a topic. */
     listeners(topic: string): string[];
     /** Like `listeners`, but includes dead members within their `messageGrace`. */
@@ -48,8 +66,10 @@ export declare class Messaging extends State {
      * `NOT_FOUND` if no handler received it, `REQUEST_FAILED` if the handler failed, or `TIMEOUT`.
      */
     request(topic: string, value: Value, options?: RequestOptions): Promise<Entry>;
+    request<T extends Value>(topic: string, value: Value, options?: RequestOptions): Promise<EntryOf<T>>;
     /** Sends a request to all listeners. Resolves to each one's outcome, also after the timeout. */
     requestAll(topic: string, value: Value, options?: RequestOptions): Promise<Reply[]>;
+    requestAll<T extends Value>(topic: string, value: Value, options?: RequestOptions): Promise<ReplyOf<T>[]>;
     /** Replies to a request. Returns false if it has expired or was already answered. */
     reply(request: Change, value?: Value): boolean;
     /** Like `reply`, but fails the request. */

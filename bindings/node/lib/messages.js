@@ -35,14 +35,25 @@ var __importStar = (this && this.__importStar) || (function () {
 })();
 Object.defineProperty(exports, "__esModule", { value: true });
 exports.Messaging = void 0;
+exports.hasValue = hasValue;
 const convert_1 = require("./convert");
 const errors_1 = require("./errors");
 const c = __importStar(require("./generated/calls"));
 const k = __importStar(require("./generated/constants"));
 const listener_1 = require("./listener");
+const options_1 = require("./options");
 const state_1 = require("./state");
 const values_1 = require("./values");
 const wait_1 = require("./wait");
+const SEND_OPTIONS = { to: true, key: true, any: true, noSelf: true, withGrace: true };
+const REQUEST_OPTIONS = { to: true, key: true, noSelf: true, timeout: true, signal: true };
+/**
+ * Tests the value of a reply. Returns false for `null`, and for the empty `Buffer` that arrives
+ * when a handler in any language returns nothing. Returns true for `0`, `false` and `""`.
+ */
+function hasValue(value) {
+    return value != null && !(ArrayBuffer.isView(value) && value.byteLength === 0);
+}
 function payload(value) {
     if (value instanceof values_1.Any)
         return [k.VALUE_MESSAGE, value.typeUrl, value.value];
@@ -57,19 +68,16 @@ function routingKey({ to, key }) {
 const inTime = (reply) => (0, errors_1.attempt)(() => (reply(), true), "TIMEOUT") ?? false;
 /** Direct messages and requests. */
 class Messaging extends state_1.State {
-    /**
-     * Subscribes to a topic's messages. `member` is the sender, and `gap` reports a loss.
-     * A leaving node waits up to `leaveTimeout` for `on` or `for await` to handle the backlog.
-     */
     listen(topic, options = {}) {
+        (0, options_1.checkOptions)("listen", options, { noSelf: true, replies: true, signal: true });
         const flags = k.subFlags(options);
         const subscribe = (queue) => c.gossip_listen_queue(this.handle, topic, flags, queue, 0);
         return new listener_1.Listener(this.handle, subscribe, options);
     }
-    /** Replies to each request with the handler's result. An exception fails the request. */
     onRequest(topic, handler, options = {}) {
+        (0, options_1.checkOptions)("onRequest", options, { signal: true });
         (0, convert_1.callable)(handler, "the handler");
-        return this.listen(topic, { signal: (0, convert_1.named)(options).signal, replies: true }).on(async (it) => {
+        return this.listen(topic, { signal: options.signal, replies: true }).on(async (it) => {
             if (it.gap)
                 return;
             try {
@@ -99,22 +107,20 @@ class Messaging extends state_1.State {
      * Never waits. If it throws `LIMIT`, await `waitSendRoom` and send again.
      */
     send(topic, value, options = {}) {
+        (0, options_1.checkOptions)("send", options, SEND_OPTIONS);
         const flags = k.sendFlags(options);
         const key = routingKey(options);
         return key === undefined
             ? c.gossip_send(this.handle, options.to, topic, ...payload(value), flags)
             : c.gossip_send_by_key(this.handle, key, topic, ...payload(value), flags);
     }
-    /**
-     * Sends a request to any one listener, or to a member, and resolves to the reply. Rejects with
-     * `NOT_FOUND` if no handler received it, `REQUEST_FAILED` if the handler failed, or `TIMEOUT`.
-     */
     async request(topic, value, options = {}) {
-        const any = (0, convert_1.named)(options).to == null;
+        (0, options_1.checkOptions)("request", options, REQUEST_OPTIONS);
+        const any = options.to == null;
         return (await this.ask(topic, value, options, any, c.gossip_watch_reply))[0];
     }
-    /** Sends a request to all listeners. Resolves to each one's outcome, also after the timeout. */
     async requestAll(topic, value, options = {}) {
+        (0, options_1.checkOptions)("requestAll", options, REQUEST_OPTIONS);
         const outcomes = await this.ask(topic, value, options, false, c.gossip_watch_replies);
         return outcomes.map(({ member, code, value, text }) => {
             return { member, status: k.ReplyStatusNames.get(code) ?? "failed", value, reason: text };
@@ -129,7 +135,7 @@ class Messaging extends state_1.State {
         return inTime(() => c.gossip_reply_error(this.handle, request.seq, Buffer.from(reason)));
     }
     async ask(topic, value, options, any, read) {
-        const { to, noSelf, signal, timeout = 5000 } = (0, convert_1.named)(options);
+        const { to, noSelf, signal, timeout = 5000 } = options;
         signal?.throwIfAborted();
         const flags = k.sendFlags({ any, noSelf });
         const ms = (0, convert_1.integer)((0, convert_1.millis)(timeout, "the timeout"), 1, 60_001, "the timeout in milliseconds");

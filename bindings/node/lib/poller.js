@@ -48,7 +48,18 @@ const c = __importStar(require("./generated/calls"));
 const BATCH = 256;
 // Read now, because an application's tests may install fake timers later.
 const { setImmediate } = node_timers_1.default;
-/** Returns undefined unless this is Node.js's main thread, and queues have file descriptors. */
+/** koffi does not document `node.poll`, so any version may remove or change it. */
+function watchDescriptor(fd, onReadable) {
+    try {
+        const handle = koffi_1.node.poll(fd, onReadable);
+        handle.unref();
+        return handle;
+    }
+    catch {
+        return undefined;
+    }
+}
+/** Returns undefined unless this is Node.js's main thread, and koffi can poll a queue. */
 function createPoller() {
     // koffi aborts the process when a worker thread with a poll handle ends.
     if (!node_worker_threads_1.isMainThread || "bun" in process.versions || "deno" in process.versions)
@@ -65,11 +76,12 @@ function createPoller() {
             waiters.delete(tag);
         }
         if (!waiters.size)
-            handle.unref();
+            handle?.unref();
     };
     // Promise continuations would not run after a callback from koffi.
-    const handle = koffi_1.node.poll(fd, () => setImmediate(dispatch));
-    handle.unref();
+    const handle = watchDescriptor(fd, () => setImmediate(dispatch));
+    if (!handle)
+        return void c.gossip_queue_free(shared);
     return (queue) => new Promise((resolve) => {
         c.gossip_queue_notify(queue, shared, queue);
         waiters.set(queue, resolve);

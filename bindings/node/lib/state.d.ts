@@ -3,6 +3,7 @@ import { type Abortable, Changes } from "./changes";
 import * as k from "./generated/constants";
 import { Methods } from "./generated/methods";
 import type { Entry } from "./generated/records";
+import type { EntryOf, ViewChangeOf } from "./typed";
 import { type Value } from "./values";
 export interface WriteOptions extends k.SetFlags {
     /** Deletes the value after this many milliseconds. */
@@ -27,8 +28,19 @@ export declare class State extends Methods {
     set(key: string, value: Value, options?: WriteOptions): bigint;
     /** Reads the entries under a key, by member ID. */
     get(key: string, options?: ReadOptions): Map<string, Entry>;
+    get<T extends Value>(key: string, options?: ReadOptions): Map<string, EntryOf<T>>;
     /** Reads all entries whose key starts with a prefix. */
     entries(prefix?: string, options?: ReadOptions): Entry[];
+    entries<T extends Value>(prefix?: string, options?: ReadOptions): EntryOf<T>[];
+    /** Reads one of this node's entries. */
+    getOwn(key: string): Entry | undefined;
+    getOwn<T extends Value>(key: string): EntryOf<T> | undefined;
+    /** Reads a shared value. Throws `NOT_READY` until the node is synced. */
+    getShared(key: string): Entry | undefined;
+    getShared<T extends Value>(key: string): EntryOf<T> | undefined;
+    /** Reads all shared values whose key starts with a prefix. */
+    sharedEntries(prefix?: string): Entry[];
+    sharedEntries<T extends Value>(prefix?: string): EntryOf<T>[];
     /** Writes a shared value, which outlives this node. Throws `NOT_READY` until it is synced. */
     share(key: string, value: Value, options?: WriteOptions & k.ShareFlags): bigint;
     /** Writes a default, which loses to every real write or deletion. Works before the sync too. */
@@ -48,6 +60,7 @@ export declare class State extends Methods {
     changes(filter?: Filter): Changes;
     /** Subscribes to entries being added, changed and removed, starting with the existing ones. */
     view(filter?: Omit<Filter, "kinds">): Changes;
+    view<T extends Value>(filter?: Omit<Filter, "kinds">): Changes<ViewChangeOf<T>>;
     /** Subscribes to a journal: its retained entries, `initial_done`, and then new entries. */
     follow(key: string, filter?: Omit<Filter, "kinds" | "key" | "prefix">): Changes;
     /** Aggregates all members' values under a key. Returns null if there is no result. */

@@ -42,28 +42,61 @@ const errors_1 = require("./errors");
 const c = __importStar(require("./generated/calls"));
 const k = __importStar(require("./generated/constants"));
 const methods_1 = require("./generated/methods");
+const options_1 = require("./options");
 const values_1 = require("./values");
+const WRITE_OPTIONS = { ttl: true, ifChanged: true };
+const SHARE_OPTIONS = { ...WRITE_OPTIONS, default: true };
+const READ_OPTIONS = {
+    member: true,
+    departed: true,
+    synced: true,
+    prefix: true,
+    shared: true,
+};
+const FILTER_OPTIONS = {
+    kinds: true,
+    key: true,
+    prefix: true,
+    member: true,
+    after: true,
+    initial: true,
+    noSelf: true,
+    view: true,
+    shared: true,
+    signal: true,
+};
 /** Entries, shared values, journals, and subscriptions to them. */
 class State extends methods_1.Methods {
     lastRead = Promise.resolve([]);
     /** Writes one of this node's entries. Returns its sequence number, for `waitHeld`. */
     set(key, value, options = {}) {
+        (0, options_1.checkOptions)("set", options, WRITE_OPTIONS);
         const [ttl, flags] = [options.ttl ?? 0, k.setFlags(options)];
         return value instanceof values_1.Any
             ? c.gossip_set_with(this.handle, key, value.typeUrl, value.value, ttl, flags)
             : c.gossip_set_plain(this.handle, key, ...(0, values_1.encode)(value), ttl, flags);
     }
-    /** Reads the entries under a key, by member ID. */
     get(key, options = {}) {
+        (0, options_1.checkOptions)("get", options, READ_OPTIONS);
         const entries = c.gossip_get(this.handle, options.member, key, k.getFlags(options));
         return new Map(entries.map((entry) => [entry.member, entry]));
     }
-    /** Reads all entries whose key starts with a prefix. */
     entries(prefix = "", options = {}) {
+        (0, options_1.checkOptions)("entries", options, READ_OPTIONS);
         return c.gossip_get(this.handle, options.member, prefix, k.getFlags(options) | k.GET_PREFIX);
+    }
+    getOwn(key) {
+        return super.getOwn(key);
+    }
+    getShared(key) {
+        return super.getShared(key);
+    }
+    sharedEntries(prefix) {
+        return super.sharedEntries(prefix);
     }
     /** Writes a shared value, which outlives this node. Throws `NOT_READY` until it is synced. */
     share(key, value, options = {}) {
+        (0, options_1.checkOptions)("share", options, SHARE_OPTIONS);
         const [ttl, flags] = [options.ttl ?? 0, k.setFlags(options) | k.shareFlags(options)];
         return value instanceof values_1.Any
             ? c.gossip_share(this.handle, key, value.typeUrl, value.value, ttl, flags)
@@ -85,14 +118,17 @@ class State extends methods_1.Methods {
     }
     /** Appends to a journal that retains `keep` entries, and returns the new position. */
     append(key, value, options = {}) {
-        const { keep = 0 } = (0, convert_1.named)(options);
+        const { keep = 0 } = (0, options_1.checkOptions)("append", options, { keep: true });
         return value instanceof values_1.Any
             ? c.gossip_append(this.handle, key, value.typeUrl, value.value, keep)
             : c.gossip_append_plain(this.handle, key, ...(0, values_1.encode)(value), keep);
     }
     /** Reads up to `max` entries of a member's journal that follow the position `after`. */
     async readJournal(member, key, options = {}) {
-        const { after = 0n, max = 1000 } = (0, convert_1.named)(options);
+        const { after = 0n, max = 1000 } = (0, options_1.checkOptions)("readJournal", options, {
+            after: true,
+            max: true,
+        });
         if (!after)
             return c.gossip_journal_get(this.handle, member, key, after, max);
         // Resuming can block. One read at a time leaves the thread pool and koffi free for events.
@@ -101,37 +137,41 @@ class State extends methods_1.Methods {
     }
     /** Subscribes to events. */
     changes(filter = {}) {
+        (0, options_1.checkOptions)("changes", filter, FILTER_OPTIONS);
         return this.subscribe(filter);
     }
-    /** Subscribes to entries being added, changed and removed, starting with the existing ones. */
     view(filter = {}) {
-        return this.subscribe({ ...(0, convert_1.named)(filter), view: true }, (all) => all.filter((it) => it.view));
+        (0, options_1.checkOptions)("view", filter, FILTER_OPTIONS);
+        return this.subscribe({ ...filter, view: true }, (all) => all.filter((it) => it.view));
     }
     /** Subscribes to a journal: its retained entries, `initial_done`, and then new entries. */
     follow(key, filter = {}) {
-        return this.subscribe({ initial: true, ...(0, convert_1.named)(filter), key, kinds: ["appended"] });
+        (0, options_1.checkOptions)("follow", filter, FILTER_OPTIONS);
+        return this.subscribe({ initial: true, ...filter, key, kinds: ["appended"] });
     }
     /** Aggregates all members' values under a key. Returns null if there is no result. */
     merged(key, merge) {
         return c.gossip_merge(this.handle, key, (0, convert_1.choice)(k.Merge, merge, "merge"))[0]?.value ?? null;
     }
     /** Subscribes to a merged value: the current result, `initial_done`, and then new results. */
-    mergedChanges(key, merge, options) {
+    mergedChanges(key, merge, options = {}) {
+        (0, options_1.checkOptions)("mergedChanges", options, { signal: true });
         const rule = (0, convert_1.choice)(k.Merge, merge, "merge");
         return new changes_1.Changes((queue) => c.gossip_merge_queue(this.handle, key, rule, queue, 0), options);
     }
     /** Subscribes to a custom aggregate of the entries under a key, and skips unchanged results. */
     fold(key, fold, options = {}) {
+        (0, options_1.checkOptions)("fold", options, { signal: true });
         (0, convert_1.callable)(fold, "the fold");
         let last = [];
-        return this.subscribe({ ...(0, convert_1.named)(options), key, view: true, kinds: ["synced"] }, () => {
+        return this.subscribe({ ...options, key, view: true, kinds: ["synced"] }, () => {
             const entries = (0, errors_1.attempt)(() => this.get(key, { synced: true }), "NOT_READY", "CLOSED");
             const result = entries ? [fold(entries)] : last;
             return (0, node_util_1.isDeepStrictEqual)(result, last) ? [] : [...(last = result)];
         });
     }
     subscribe(filter, select) {
-        const { kinds = ["entries"], prefix, key = prefix, member, after = {} } = (0, convert_1.named)(filter);
+        const { kinds = ["entries"], prefix, key = prefix, member, after = {} } = filter;
         if (prefix !== undefined && key !== prefix)
             (0, convert_1.invalid)("pass either key or prefix, not both");
         const mask = [kinds].flat().reduce((all, kind) => all | (0, convert_1.choice)(k.Kind, kind, "the kind"), 0);

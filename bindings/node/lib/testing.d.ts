@@ -25,6 +25,6 @@ export declare class Cluster {
     private cut;
 }
 /** Polls `condition` until it is truthy. Rejects with `TIMEOUT` after `timeout` milliseconds. */
-export declare function waitUntil(condition: () => unknown, { timeout }?: {
-    timeout?: number | undefined;
+export declare function waitUntil(condition: () => unknown, options?: {
+    timeout?: number;
 }): Promise<void>;

@@ -7,6 +7,7 @@ const node_crypto_1 = require("node:crypto");
 const promises_1 = require("node:timers/promises");
 const convert_1 = require("./convert");
 const index_1 = require("./index");
+const options_1 = require("./options");
 const isRunning = (node) => !node.closed && /starting|joined|alone/.test(node.state);
 /** Real nodes on loopback in one process, for testing applications. */
 class Cluster {
@@ -69,7 +70,10 @@ class Cluster {
 }
 exports.Cluster = Cluster;
 /** Polls `condition` until it is truthy. Rejects with `TIMEOUT` after `timeout` milliseconds. */
-async function waitUntil(condition, { timeout = 60_000 } = {}) {
+async function waitUntil(condition, options = {}) {
+    if ((0, convert_1.typeOf)(options) === "Object")
+        (0, options_1.checkOptions)("a test wait", options, { timeout: true });
+    const { timeout = 60_000 } = options;
     for (const end = performance.now() + timeout; !(await condition()); await (0, promises_1.setTimeout)(10)) {
         if (performance.now() > end)
             throw new index_1.GossipError("TIMEOUT", `unmet: ${String(condition)}`);

@@ -9,4 +9,4 @@ export interface WaitOptions extends Abortable {
 export declare function wait<T>(watch: number, options: WaitOptions, look: (flags: number) => T): Promise<T>;
 /** Waits until the condition of a watch holds, and frees the watch. */
 export declare function waitOnce(watch: number, options?: WaitOptions): Promise<void>;
-export declare const waitFor: (node: number, goal: number, n: c.Integer, options?: WaitOptions) => Promise<void>;
+export declare function waitFor(node: number, goal: number, n: c.Integer, options?: WaitOptions): Promise<void>;

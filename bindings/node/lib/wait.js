@@ -34,15 +34,19 @@ var __importStar = (this && this.__importStar) || (function () {
     };
 })();
 Object.defineProperty(exports, "__esModule", { value: true });
-exports.waitFor = void 0;
+exports.WAIT_OPTIONS = void 0;
 exports.wait = wait;
 exports.waitOnce = waitOnce;
+exports.waitFor = waitFor;
 // Turns the library's watches into promises.
 const changes_1 = require("./changes");
 const convert_1 = require("./convert");
 const errors_1 = require("./errors");
 const c = __importStar(require("./generated/calls"));
 const k = __importStar(require("./generated/constants"));
+const options_1 = require("./options");
+/** @internal */
+exports.WAIT_OPTIONS = { timeout: true, signal: true };
 /** Calls `look` after each event of the watch, until it no longer fails with `TIMEOUT`. */
 async function wait(watch, options, look) {
     const timeout = Math.max(0, (0, convert_1.millis)((0, convert_1.named)(options).timeout ?? Infinity, "timeout"));
@@ -70,5 +74,7 @@ async function waitOnce(watch, options = {}) {
     const held = wait(watch, options, (flags) => c.gossip_watch_wait(watch, flags, 0));
     await held.finally(() => c.gossip_watch_free(watch));
 }
-const waitFor = async (node, goal, n, options) => waitOnce(c.gossip_watch_node(node, goal, n, undefined), options);
-exports.waitFor = waitFor;
+async function waitFor(node, goal, n, options = {}) {
+    (0, options_1.checkOptions)("a wait", options, exports.WAIT_OPTIONS);
+    return waitOnce(c.gossip_watch_node(node, goal, n, undefined), options);
+}

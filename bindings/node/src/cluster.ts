@@ -1,12 +1,13 @@
 import { type Abortable, Changes } from "./changes";
 import { Consensus, type ConsensusOptions } from "./consensus";
-import { choice, cStrings, integer, named } from "./convert";
+import { choice, cStrings, integer } from "./convert";
 import * as c from "./generated/calls";
 import * as k from "./generated/constants";
 import type { Entry, Member } from "./generated/records";
 import { Messaging } from "./messages";
+import { checkOptions } from "./options";
 import type { ReadOptions } from "./state";
-import { waitFor, waitOnce, type WaitOptions } from "./wait";
+import { WAIT_OPTIONS, waitFor, waitOnce, type WaitOptions } from "./wait";
 
 export type OwnerOptions = k.OwnersFlags & { count?: number; tag?: string };
 export type Holders = "all" | "majority" | number | readonly string[];
@@ -14,6 +15,8 @@ export type Logger = Record<"error" | "warn" | "info" | "debug", (message: strin
 export type Roster = { version: bigint; entries: Entry[] };
 /** `left` is the remaining time in milliseconds, or 0 for a ban without a duration. */
 export type Ban = { member: string; by: string; reason: string; left: number };
+
+const OWNER_OPTIONS = { count: true, tag: true, zones: true } as const;
 
 const byName = (rows: c.Row[]) => Object.fromEntries(rows.map(([n, name = ""]) => [name, n]));
 
@@ -26,11 +29,13 @@ export class AttachedNode extends Messaging {
 
   /** Lists the members, including this node. */
   members(options: Pick<k.GetFlags, "departed"> = {}): Member[] {
+    checkOptions("members", options, { departed: true });
     return c.gossip_members_get(this.handle, k.getFlags(options));
   }
 
   /** Waits until `holders` (default: all members) have the write with this sequence number. */
   async waitHeld(seq: bigint, options: WaitOptions & { holders?: Holders } = {}): Promise<void> {
+    checkOptions("waitHeld", options, { ...WAIT_OPTIONS, holders: true });
     let { holders = "all" } = options;
     const ids = typeof holders === "object" ? cStrings(holders, "a holder") : undefined;
     if (typeof holders === "number") integer(holders, 1, 2 ** 31, "holders");
@@ -52,6 +57,7 @@ export class AttachedNode extends Messaging {
 
   /** Returns the `count` owners of a key, primary first. Throws `NOT_READY` until synced. */
   owners(key: string | Uint8Array, how: OwnerOptions = {}): Member[] {
+    checkOptions("owners", how, OWNER_OPTIONS);
     return c.gossip_owners(this.handle, key, how.count ?? 1, how.tag, k.ownersFlags(how));
   }
 
@@ -62,17 +68,20 @@ export class AttachedNode extends Messaging {
 
   /** This node's rank among the owners of a key, starting at 1, or 0 if it is not an owner. */
   ownerPlace(key: string | Uint8Array, how: OwnerOptions = {}): number {
+    checkOptions("owns or ownerPlace", how, OWNER_OPTIONS);
     return c.gossip_owns(this.handle, key, how.count ?? 1, how.tag, k.ownersFlags(how));
   }
 
   /** Subscribes to notifications that some keys may have new owners. */
   ownersChanges(options: Abortable & { tag?: string } = {}): Changes {
+    checkOptions("ownersChanges", options, { tag: true, signal: true });
     return new Changes((to) => c.gossip_owners_queue(this.handle, options.tag, to, 0), options);
   }
 
   /** Bans a member ID for `duration` milliseconds, or until `unban`. */
   ban(member: string, options: { reason?: string; duration?: number } = {}): void {
-    c.gossip_ban_with(this.handle, member, named(options).reason ?? "", options.duration ?? 0);
+    checkOptions("ban", options, { reason: true, duration: true });
+    c.gossip_ban_with(this.handle, member, options.reason ?? "", options.duration ?? 0);
   }
 
   /** Lists the active bans. */

@@ -2,6 +2,7 @@
 import { cStrings, invalid, named, typeOf } from "./convert";
 import * as c from "./generated/calls";
 import type { Settings } from "./generated/settings";
+import { checkOptions } from "./options";
 
 /** Further sources of settings. Each overrides the ones above it, and explicit settings win. */
 export interface Sources {
@@ -13,6 +14,8 @@ export interface Sources {
   /** Reads the `CLUSTER_GOSSIP_*` environment variables. */
   env?: boolean;
 }
+
+const SOURCE_OPTIONS = { text: true, file: true, load: true, env: true } as const;
 
 export const snakeCase = (name: string): string => name.replace(/[A-Z]/g, "_$&").toLowerCase();
 const isScalar = (value: unknown) => ["string", "number", "bigint"].includes(typeof value);
@@ -42,12 +45,17 @@ export function open(
   sources: Sources,
   start: (config: number) => number = c.gossip_open,
 ): number {
-  const { text, file, load, env } = sources;
+  const { text, file, load, env } = checkOptions(
+    "the second argument of new Node",
+    sources,
+    SOURCE_OPTIONS,
+  );
+  if (load) checkOptions("load", load, { path: true, section: true, format: true });
   const config = c.gossip_config_new();
   try {
     if (text !== undefined) c.gossip_config_read_text(config, text);
     if (file !== undefined) c.gossip_config_read_file(config, file);
-    if (load) c.gossip_config_load(config, named(load).path, load.section ?? "", load.format ?? "");
+    if (load) c.gossip_config_load(config, load.path, load.section ?? "", load.format ?? "");
     const variables = Object.entries(env ? process.env : {}).map((pair) => pair.join("="));
     if (env) c.gossip_config_read_env(config, cStrings(variables, "the environment"));
     for (const [name, value] of asPairs(settings)) c.gossip_config_set(config, name, value);

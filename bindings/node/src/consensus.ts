@@ -1,10 +1,10 @@
 import { type Abortable, Changes, warn } from "./changes";
-import { named } from "./convert";
 import { attempt } from "./errors";
 import * as c from "./generated/calls";
 import * as k from "./generated/constants";
 import type { Entry } from "./generated/records";
-import { wait, type WaitOptions } from "./wait";
+import { checkOptions } from "./options";
+import { wait, WAIT_OPTIONS, type WaitOptions } from "./wait";
 
 type Part = (entry: Entry) => string | Uint8Array | undefined;
 
@@ -24,7 +24,8 @@ export class Consensus {
 
   /** @internal */
   constructor(node: number, key: string | undefined, options: ConsensusOptions = {}) {
-    const { part, also = {}, minMembers = 0, tag } = named(options);
+    checkOptions("consensus", options, { part: true, also: true, minMembers: true, tag: true });
+    const { part, also = {}, minMembers = 0, tag } = options;
     const field = typeof part === "function" ? "?" : part;
     this.watch = c.gossip_watch_consensus(node, key, field, minMembers, tag);
     try {
@@ -43,12 +44,14 @@ export class Consensus {
 
   /** Waits for agreement. With `next`, waits for an agreement that was not returned before. */
   async wait(how: WaitOptions & { next?: boolean } = {}): Promise<Entry> {
+    checkOptions("consensus.wait", how, { ...WAIT_OPTIONS, next: true });
     const look = (brief: number) => c.gossip_watch_wait(this.watch, brief | k.watchFlags(how), 0);
     return (await wait(this.watch, how, look))[0] as Entry;
   }
 
   /** Subscribes to agreement being reached, changed or lost. */
-  changes(options?: Abortable): Changes {
+  changes(options: Abortable = {}): Changes {
+    checkOptions("consensus.changes", options, { signal: true });
     return this.subscribe(k.Kind.consensus, options);
   }
 

@@ -2,11 +2,12 @@
 import { addAbortListener } from "node:events";
 import { inspect } from "node:util";
 import { warn } from "./changes";
-import { callable, named } from "./convert";
+import { callable } from "./convert";
 import { attempt } from "./errors";
 import * as c from "./generated/calls";
 import * as k from "./generated/constants";
-import { wait, waitFor, type WaitOptions } from "./wait";
+import { checkOptions } from "./options";
+import { wait, WAIT_OPTIONS, waitFor, type WaitOptions } from "./wait";
 
 export interface LeaderOptions extends WaitOptions {
   /** The number of votes that a leader needs; 0 for no vote. The default is "auto". */
@@ -21,6 +22,14 @@ export interface LeaderOptions extends WaitOptions {
    */
   retry?: boolean;
 }
+
+const LEADER_OPTIONS = {
+  ...WAIT_OPTIONS,
+  quorum: true,
+  lease: true,
+  watchdog: true,
+  retry: true,
+} as const;
 
 /** One term of leadership. */
 export interface Lead {
@@ -47,7 +56,7 @@ export async function campaign<T>(
   options: LeaderOptions,
   work: Work<T>,
 ): Promise<{ value: T } | undefined> {
-  const { timeout, signal, retry } = named(options);
+  const { timeout, signal, retry } = checkOptions("a leader job", options, LEADER_OPTIONS);
   callable(work, "the work");
   const job = startJob(node, name, mode, options);
   let abortListener: Disposable | undefined;

@@ -1,11 +1,13 @@
 import type { Abortable, Changes } from "./changes";
-import { callable, integer, millis, named, utf8 } from "./convert";
+import { callable, integer, millis, utf8 } from "./convert";
 import { attempt } from "./errors";
 import * as c from "./generated/calls";
 import * as k from "./generated/constants";
 import type { Change, Entry } from "./generated/records";
 import { Listener } from "./listener";
+import { checkOptions } from "./options";
 import { State } from "./state";
+import type { ChangeOf, EntryOf, MessageOf } from "./typed";
 import { Any, encode, type Value } from "./values";
 import { wait } from "./wait";
 
@@ -16,10 +18,26 @@ export type ListenOptions = Abortable & Pick<k.SubFlags, "noSelf" | "replies">;
  */
 export type SendOptions = k.SendFlags & { to?: string; key?: string | Uint8Array };
 /** `timeout` is in milliseconds: 5,000 by default, and at most 60,000. */
-export type RequestOptions = Abortable & Omit<SendOptions, "any"> & { timeout?: number };
+export type RequestOptions = Abortable &
+  Omit<SendOptions, "any" | "withGrace"> & { timeout?: number };
 /** One member's outcome in `requestAll`: a value, or the reason why it has none. */
 export type Reply = { member: string; status: k.ReplyStatus; value: Value; reason: string };
+/** An outcome whose value has type `T` if `status` is "ok". */
+export type ReplyOf<T extends Value> =
+  | (Omit<Reply, "value"> & { status: "ok"; value: T })
+  | (Reply & { status: Exclude<k.ReplyStatus, "ok"> });
 export type RequestHandler = (request: Change) => Value | void | Promise<Value | void>;
+
+const SEND_OPTIONS = { to: true, key: true, any: true, noSelf: true, withGrace: true } as const;
+const REQUEST_OPTIONS = { to: true, key: true, noSelf: true, timeout: true, signal: true } as const;
+
+/**
+ * Tests the value of a reply. Returns false for `null`, and for the empty `Buffer` that arrives
+ * when a handler in any language returns nothing. Returns true for `0`, `false` and `""`.
+ */
+export function hasValue<T extends Value>(value: T | undefined): value is NonNullable<T> {
+  return value != null && !(ArrayBuffer.isView(value) && value.byteLength === 0);
+}
 
 function payload(value: Value): [kind: number, typeUrl: string, data: string | Uint8Array] {
   if (value instanceof Any) return [k.VALUE_MESSAGE, value.typeUrl, value.value];
@@ -40,16 +58,29 @@ export class Messaging extends State {
    * Subscribes to a topic's messages. `member` is the sender, and `gap` reports a loss.
    * A leaving node waits up to `leaveTimeout` for `on` or `for await` to handle the backlog.
    */
+  listen(topic: string, options?: ListenOptions): Changes;
+  listen<T extends Value>(topic: string, options?: ListenOptions): Changes<MessageOf<T>>;
   listen(topic: string, options: ListenOptions = {}): Changes {
+    checkOptions("listen", options, { noSelf: true, replies: true, signal: true });
     const flags = k.subFlags(options);
     const subscribe = (queue: number) => c.gossip_listen_queue(this.handle, topic, flags, queue, 0);
     return new Listener(this.handle, subscribe, options);
   }
 
-  /** Replies to each request with the handler's result. An exception fails the request. */
+  /**
+   * Replies to each request with the handler's result, one request at a time. An exception fails
+   * the request. To reply with "nothing", return `null`; see `hasValue`.
+   */
+  onRequest(topic: string, handler: RequestHandler, options?: Abortable): Changes;
+  onRequest<T extends Value>(
+    topic: string,
+    handler: (request: ChangeOf<T>) => ReturnType<RequestHandler>,
+    options?: Abortable,
+  ): Changes;
   onRequest(topic: string, handler: RequestHandler, options: Abortable = {}): Changes {
+    checkOptions("onRequest", options, { signal: true });
     callable(handler, "the handler");
-    return this.listen(topic, { signal: named(options).signal, replies: true }).on(async (it) => {
+    return this.listen(topic, { signal: options.signal, replies: true }).on(async (it) => {
       if (it.gap) return;
       try {
         const result = (await handler(it)) as Value | undefined;
@@ -78,6 +109,7 @@ export class Messaging extends State {
    * Never waits. If it throws `LIMIT`, await `waitSendRoom` and send again.
    */
   send(topic: string, value: Value, options: SendOptions = {}): number {
+    checkOptions("send", options, SEND_OPTIONS);
     const flags = k.sendFlags(options);
     const key = routingKey(options);
     return key === undefined
@@ -89,13 +121,27 @@ export class Messaging extends State {
    * Sends a request to any one listener, or to a member, and resolves to the reply. Rejects with
    * `NOT_FOUND` if no handler received it, `REQUEST_FAILED` if the handler failed, or `TIMEOUT`.
    */
+  request(topic: string, value: Value, options?: RequestOptions): Promise<Entry>;
+  request<T extends Value>(
+    topic: string,
+    value: Value,
+    options?: RequestOptions,
+  ): Promise<EntryOf<T>>;
   async request(topic: string, value: Value, options: RequestOptions = {}): Promise<Entry> {
-    const any = named(options).to == null;
+    checkOptions("request", options, REQUEST_OPTIONS);
+    const any = options.to == null;
     return (await this.ask(topic, value, options, any, c.gossip_watch_reply))[0] as Entry;
   }
 
   /** Sends a request to all listeners. Resolves to each one's outcome, also after the timeout. */
+  requestAll(topic: string, value: Value, options?: RequestOptions): Promise<Reply[]>;
+  requestAll<T extends Value>(
+    topic: string,
+    value: Value,
+    options?: RequestOptions,
+  ): Promise<ReplyOf<T>[]>;
   async requestAll(topic: string, value: Value, options: RequestOptions = {}): Promise<Reply[]> {
+    checkOptions("requestAll", options, REQUEST_OPTIONS);
     const outcomes = await this.ask(topic, value, options, false, c.gossip_watch_replies);
     return outcomes.map(({ member, code, value, text }) => {
       return { member, status: k.ReplyStatusNames.get(code) ?? "failed", value, reason: text };
@@ -119,7 +165,7 @@ export class Messaging extends State {
     any: boolean,
     read: (watch: number) => T,
   ): Promise<T> {
-    const { to, noSelf, signal, timeout = 5000 } = named(options);
+    const { to, noSelf, signal, timeout = 5000 } = options;
     signal?.throwIfAborted();
     const flags = k.sendFlags({ any, noSelf });
     const ms = integer(millis(timeout, "the timeout"), 1, 60_001, "the timeout in milliseconds");

@@ -11,7 +11,20 @@ const BATCH = 256;
 // Read now, because an application's tests may install fake timers later.
 const { setImmediate } = timers;
 
-/** Returns undefined unless this is Node.js's main thread, and queues have file descriptors. */
+type PollHandle = ReturnType<typeof node.poll>;
+
+/** koffi does not document `node.poll`, so any version may remove or change it. */
+function watchDescriptor(fd: number, onReadable: () => void): PollHandle | undefined {
+  try {
+    const handle = node.poll(fd, onReadable);
+    handle.unref();
+    return handle;
+  } catch {
+    return undefined;
+  }
+}
+
+/** Returns undefined unless this is Node.js's main thread, and koffi can poll a queue. */
 export function createPoller(): ((queue: number) => Promise<Change[]>) | undefined {
   // koffi aborts the process when a worker thread with a poll handle ends.
   if (!isMainThread || "bun" in process.versions || "deno" in process.versions) return undefined;
@@ -26,11 +39,11 @@ export function createPoller(): ((queue: number) => Promise<Change[]>) | undefin
       waiters.get(tag)?.(attempt(() => poll(tag), "CLOSED") ?? []);
       waiters.delete(tag);
     }
-    if (!waiters.size) handle.unref();
+    if (!waiters.size) handle?.unref();
   };
   // Promise continuations would not run after a callback from koffi.
-  const handle = node.poll(fd, () => setImmediate(dispatch));
-  handle.unref();
+  const handle = watchDescriptor(fd, () => setImmediate(dispatch));
+  if (!handle) return void c.gossip_queue_free(shared);
 
   return (queue) =>
     new Promise((resolve) => {

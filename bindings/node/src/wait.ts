@@ -4,11 +4,15 @@ import { millis, named } from "./convert";
 import { attempt } from "./errors";
 import * as c from "./generated/calls";
 import * as k from "./generated/constants";
+import { checkOptions } from "./options";
 
 export interface WaitOptions extends Abortable {
   /** Rejects with `TIMEOUT` after this many milliseconds. The default is no limit. */
   timeout?: number;
 }
+
+/** @internal */
+export const WAIT_OPTIONS = { timeout: true, signal: true } as const;
 
 /** Calls `look` after each event of the watch, until it no longer fails with `TIMEOUT`. */
 export async function wait<T>(watch: number, options: WaitOptions, look: (flags: number) => T) {
@@ -37,5 +41,7 @@ export async function waitOnce(watch: number, options: WaitOptions = {}): Promis
   await held.finally(() => c.gossip_watch_free(watch));
 }
 
-export const waitFor = async (node: number, goal: number, n: c.Integer, options?: WaitOptions) =>
-  waitOnce(c.gossip_watch_node(node, goal, n, undefined), options);
+export async function waitFor(node: number, goal: number, n: c.Integer, options: WaitOptions = {}) {
+  checkOptions("a wait", options, WAIT_OPTIONS);
+  return waitOnce(c.gossip_watch_node(node, goal, n, undefined), options);
+}

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Any } from "cluster-gossip";
+import { Any, hasValue } from "cluster-gossip";
 import { waitUntil } from "cluster-gossip/testing";
 import { INVALID, next, start } from "./support.mjs";
 
@@ -111,4 +111,13 @@ test("a request that expires within a batch is skipped", async (t) => {
   const expiry = assert.rejects(expired, { code: "TIMEOUT" });
   await node.request("t", "fresh", PATIENT);
   assert.deepEqual(seen, ["slow", "fresh"]);
+});
+
+test("hasValue tells a reply of nothing from falsy values", async (t) => {
+  const [node] = (await start(t)).nodes;
+  const results = [undefined, null, 0, false, "", [], Buffer.from([0])];
+  node.onRequest("cache", ({ value }) => results[value]);
+  const replies = await Promise.all(results.map((_, index) => node.request("cache", index)));
+  const found = replies.map((reply) => hasValue(reply.value));
+  assert.deepEqual(found, [false, false, true, true, true, true, true]);
 });

@@ -94,3 +94,17 @@ test("a callback survives garbage collection, and closing its node ends the proc
     setTimeout(() => (gc(), setTimeout(() => node.set("k", "seen"), 10)));`);
   assert.equal(stdout, "seen\n");
 });
+
+test("events arrive with a koffi version that cannot poll", async () => {
+  const withoutPoll = `
+    const path = require("node:module").createRequire(${JSON.stringify(PACKAGE)}).resolve("koffi");
+    const koffi = require(path);
+    require.cache[path].exports = { ...koffi, node: {} };`;
+  const code = program(`
+    const node = new Node({ bind: "127.0.0.1:0" });
+    node.changes({ key: "k" }).next().then((next) => console.log(next.value.value));
+    setImmediate(() => node.set("k", "arrived"));`);
+  const args = ["-e", withoutPoll + code];
+  const { stdout } = await promisify(execFile)(process.execPath, args, { timeout: 60_000 });
+  assert.equal(stdout, "arrived\n");
+});
