@@ -1,4 +1,4 @@
-"""The programs in the Node.js README work as written, also under `cluster` and PM2."""
+"""The programs in the Node.js guide and reference work as written, also under `cluster` and PM2."""
 
 import contextlib
 import http.client
@@ -17,6 +17,8 @@ from support.waiting import LIMIT_SECONDS, until
 from terminals import Desk
 
 PAGE = "bindings/node/README.md"
+REFERENCE = "docs/reference/node.md"
+PROGRAMS = ["threads", "state", "view", "request", "concurrent"]
 SLOW_PROGRAMS = [pytest.param(name, marks=pytest.mark.slow) for name in ("agree", "partition")]
 
 
@@ -26,7 +28,7 @@ def desk(tmp_path):
     (tmp_path / "node_modules/cluster-gossip").symlink_to(ROOT)
     with contextlib.closing(Desk(tmp_path)) as opened:
         opened.env.update(PORT=str(free_ports()), HOST="127.0.0.1")
-        opened.page = opened.open(PAGE)
+        opened.blocks = opened.open(PAGE).blocks | opened.open(REFERENCE).blocks
         yield opened
 
 
@@ -52,11 +54,27 @@ def settled(desk, count, sale, gone=()):
     return until(f"{count} replicas have a leader and sale={sale}", probe)
 
 
-@pytest.mark.parametrize("name", ["threads", "state", "view", *SLOW_PROGRAMS])
+@pytest.mark.parametrize("name", [*PROGRAMS, *SLOW_PROGRAMS])
 def test_program_prints_what_its_comments_say(desk, name):
     terminal = desk.start(f"node {name}.mjs")
     terminal.ends()
-    terminal.shows(re.findall(r"// prints: (.*)", desk.page.blocks[f"{name}.mjs"]))
+    terminal.shows(re.findall(r"// prints: (.*)", desk.blocks[f"{name}.mjs"]))
+
+
+def test_next_recipe_keeps_one_node_when_its_module_is_reloaded(desk):
+    (desk.folder / "package.json").write_text('{"type": "module"}')
+    (desk.folder / "reload.js").write_text("""
+        const nodes = new Set();
+        for (let save = 0; save < 12; save++) {
+          const { getNode } = await import(`./gossip.js?${save}`);
+          nodes.add(await getNode());
+        }
+        console.log("nodes:", String(nodes.size));
+        process.exit();
+    """)
+    terminal = desk.start("node reload.js")
+    terminal.ends()
+    terminal.prints("nodes: 1")
 
 
 def test_quick_start_joins_python_and_leaves_at_ctrl_c(desk):
@@ -105,7 +123,7 @@ def test_service_reloads_scales_and_restarts_under_pm2(desk, tmp_path_factory):
         subprocess.run(command.split(), cwd=desk.folder, env=desk.env, check=True, timeout=180)
 
     try:
-        run(desk.page.blocks["pm2"])
+        run(desk.blocks["pm2"])
         first = settled(desk, 3, False)
         request(desk, "PUT", "/sale")
         until("all workers have the flag", lambda: all(request(desk)["sale"] for _ in range(9)))
@@ -126,10 +144,19 @@ def test_service_reloads_scales_and_restarts_under_pm2(desk, tmp_path_factory):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("file", ["typed.mts", "typed.cts"])
-def test_types_accept_correct_calls_and_reject_mistakes(desk, file):
+@pytest.mark.parametrize(
+    ("file", "module"),
+    [
+        ("typed.mts", "nodenext"),
+        ("typed.cts", "nodenext"),
+        # TypeScript 5 uses this resolution for `module: commonjs`. It ignores `exports`.
+        ("typed.ts", "commonjs --moduleResolution node10 --ignoreDeprecations 6.0"),
+    ],
+)
+def test_types_accept_correct_calls_and_reject_mistakes(desk, file, module):
     (desk.folder / file).write_text("""
-        import { Node, type Settings } from "cluster-gossip";
+        import { hasValue, Node, type Settings } from "cluster-gossip";
+        import type { Changes, Entry, Reply, RequestHandler } from "cluster-gossip";
         import { Cluster } from "cluster-gossip/testing";
 
         export async function use(settings: Settings): Promise<bigint> {
@@ -144,8 +171,43 @@ def test_types_accept_correct_calls_and_reject_mistakes(desk, file):
           Node.attach(node.handle).leading;
           return node.leading("job", {}, async ({ term }) => term);
         }
+
+        interface User { name: string }
+
+        export async function useTypeArguments(node: Node): Promise<void> {
+          node.get<User>("k").get("a")?.value.name;
+          node.getOwn<User>("k")?.value.name;
+          node.getShared<User>("k")?.value.name;
+          [...node.entries<User>(), ...node.sharedEntries<User>()].map((it) => it.value.name);
+          node.view<User>().on((it) => it.view !== "removed" && it.value.name);
+          node.listen<User>("t").on((it) => it.gap || node.reply(it, it.value.name));
+          node.onRequest<User>("t", async (it) => it.value.name);
+          (await node.requestAll<User>("t", 1)).map((it) => it.status === "ok" && it.value.name);
+          const { value } = await node.request<User | null>("t", 1);
+          if (hasValue(value)) value.name;
+          // @ts-expect-error: a gap has no value
+          node.listen<User>("t").on((it) => it.value.name);
+          // @ts-expect-error: without a type argument, the value can have any type
+          node.getOwn("k")?.value?.name;
+        }
+
+        export declare class WithoutTypeArguments extends Node {
+          get(key: string): Map<string, Entry>;
+          getOwn(key: string): Entry | undefined;
+          view(): Changes;
+          listen(topic: string): Changes;
+          onRequest(topic: string, handler: RequestHandler): Changes;
+          request(topic: string): Promise<Entry>;
+          requestAll(topic: string): Promise<Reply[]>;
+        }
+        export const derived = (it: WithoutTypeArguments): [
+          ReturnType<Node["get"]>,
+          ReturnType<Node["view"]>,
+          ReturnType<Node["listen"]>,
+          ReturnType<Node["requestAll"]>,
+        ] => [it.get("k"), it.view(), it.listen("t"), it.requestAll("t")];
     """)
-    tsc = f"{ROOT}/node_modules/.bin/tsc --strict --noEmit --module nodenext --lib es2022"
+    tsc = f"{ROOT}/node_modules/.bin/tsc --strict --noEmit --module {module} --lib es2022"
     desk.start(f"{tsc} {file}").ends(5 * LIMIT_SECONDS)
 
 
