@@ -36,7 +36,7 @@ jobs:
       - run: make test
         env: {CI: "true"}
       - if: failure()
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v6
         with: {name: test-logs, path: build/test-logs}
 
   dotnet:
@@ -130,12 +130,12 @@ jobs:
     steps:
       - uses: actions/checkout@v5
       # What earlier runs have found goes on from there.
-      - uses: actions/cache@v4
+      - uses: actions/cache@v5
         with:
           path: tests/fuzz/corpus
           key: fuzz-corpus-${{ github.run_id }}
           restore-keys: fuzz-corpus-
       - run: make fuzz SECONDS=300
       - if: failure()
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v6
         with: {name: fuzz-artifacts, path: tests/fuzz/artifacts}

@@ -28,7 +28,7 @@ jobs:
       - run: make test-all
         env: {CI: "true"}
       - if: failure()
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v6
         with: {name: test-logs, path: build/test-logs}
 
   sim-soak:

@@ -25,7 +25,7 @@ jobs:
       - run: rustup target add aarch64-apple-darwin x86_64-apple-darwin x86_64-pc-windows-gnu
       - run: make dist
       - run: make dist-test
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v6
         with: {name: dist, path: dist, if-no-files-found: error}
 
   # The packages are cross-compiled, so run them on the real systems too.
@@ -37,7 +37,7 @@ jobs:
     runs-on: ${{ matrix.runner }}
     timeout-minutes: 15
     steps:
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v7
         with: {name: dist, path: dist}
       - uses: actions/setup-python@v6
         with: {python-version: "3.12"}
