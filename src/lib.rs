@@ -143,6 +143,9 @@ pub use runtime::api::{
     SetOptions, Subscription, Topology, Value, View, ViewChange, cluster_name, new_key,
 };
 pub use runtime::api::{EntryView, Format, MemberView, kind};
+// The CLI writes backups with these.
+#[doc(hidden)]
+pub use runtime::host::files::{rename_file, sync_file};
 // The command hides keys in its messages with it.
 #[doc(hidden)]
 pub use seal::key::has_key;

@@ -19,6 +19,8 @@ pub(crate) mod clock;
 pub(crate) mod exit;
 #[allow(unsafe_code)] // flock
 pub(crate) mod file_lock;
+#[allow(unsafe_code)] // access, fsync, MoveFileExW
+pub(crate) mod files;
 #[allow(unsafe_code)] // fesetenv
 pub(crate) mod floats;
 #[allow(unsafe_code)] // pthread_atfork

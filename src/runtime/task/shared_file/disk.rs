@@ -15,6 +15,7 @@ use std::time::Duration;
 use crate::lock::Mutex;
 use crate::runtime::host::clock;
 use crate::runtime::host::file_lock::{FileLock, private_file};
+use crate::runtime::host::files::{is_writable, rename_file, sync_file};
 use crate::runtime::task::state_file::disk::{behind_links, copy_owner, read, sync_directory};
 use crate::wire::shared_file::{self, Content, Unreadable};
 
@@ -105,6 +106,14 @@ impl Disk {
     /// Checks that saves are permitted, without waiting for the lock. No other process may use
     /// `unique` at the same time.
     pub(super) fn probe(&self, unique: u64) -> io::Result<()> {
+        // A trial write at every start would make a file watcher restart the service endlessly. The
+        // lock file shows that an earlier trial has succeeded.
+        if is_writable(&self.sibling(".lock"))
+            && self.path.parent().is_some_and(is_writable)
+            && (is_writable(&self.path) || !self.path.exists())
+        {
+            return self.restore_directory(false);
+        }
         // A rename would also replace a file that its owner has made read-only.
         match File::options().write(true).open(&self.path) {
             Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
@@ -180,7 +189,8 @@ impl Disk {
         let found = fs::metadata(&self.path).ok();
         let Some(data) = found.or_else(|| self.file_access.lock().clone()) else { return };
         copy_owner(&data, file);
-        if !data.permissions().readonly() {
+        let is_same = file.metadata().is_ok_and(|it| it.permissions() == data.permissions());
+        if !is_same && !data.permissions().readonly() {
             let _ = file.set_permissions(data.permissions());
         }
     }
@@ -208,10 +218,10 @@ impl Disk {
         let _ = fs::remove_file(temporary);
         let mut file = private_file().create_new(true).open(temporary)?;
         self.copy_access(&file);
-        let written = file.write_all(&bytes).and_then(|()| file.sync_all());
+        let written = file.write_all(&bytes).and_then(|()| sync_file(&file));
         check_lock().and_then(|()| check_is_at(&file, temporary))?;
         drop(file);
-        let result = written.and_then(|()| fs::rename(temporary, path));
+        let result = written.and_then(|()| rename_file(temporary, path));
         result.inspect_err(|_| _ = fs::remove_file(temporary))?;
         self.sync_directory()
     }

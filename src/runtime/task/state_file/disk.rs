@@ -4,6 +4,8 @@ use std::fs::{self, File};
 use std::io::{self, Read, Write};
 use std::path::{Path, PathBuf};
 
+use crate::runtime::host::files::{rename_file, sync_file};
+
 /// Maximum number of symbolic links in a row, as in Linux.
 const LINKS_MAX: usize = 40;
 
@@ -28,7 +30,7 @@ pub(super) fn replace(path: &Path, bytes: &[u8], unique: u64) -> io::Result<()> 
     let temporary = path.with_file_name(format!(".cluster-gossip-{unique:016x}.tmp"));
     let in_place = || {
         let mut file = File::options().write(true).truncate(true).open(&path)?;
-        file.write_all(bytes).and_then(|()| file.sync_data())
+        file.write_all(bytes).and_then(|()| sync_file(&file))
     };
     // A file that is mounted into a container can only be written in place.
     let mut file = match File::create_new(&temporary) {
@@ -41,9 +43,9 @@ pub(super) fn replace(path: &Path, bytes: &[u8], unique: u64) -> io::Result<()> 
         // Best effort: some file systems have no permissions.
         let _ = file.set_permissions(former.permissions());
     }
-    let written = file.write_all(bytes).and_then(|()| file.sync_data());
+    let written = file.write_all(bytes).and_then(|()| sync_file(&file));
     drop(file);
-    let result = written.and_then(|()| fs::rename(&temporary, &path));
+    let result = written.and_then(|()| rename_file(&temporary, &path));
     if result.is_err() {
         let _ = fs::remove_file(&temporary);
     }
@@ -60,7 +62,10 @@ pub(crate) fn copy_owner(former: &fs::Metadata, file: &File) {
     #[cfg(unix)]
     {
         use std::os::unix::fs::{MetadataExt, fchown};
-        let _ = fchown(file, Some(former.uid()), Some(former.gid()));
+        // File watchers report even a call that changes nothing.
+        if !file.metadata().is_ok_and(|it| it.uid() == former.uid() && it.gid() == former.gid()) {
+            let _ = fchown(file, Some(former.uid()), Some(former.gid()));
+        }
     }
 }
 
@@ -68,7 +73,7 @@ pub(crate) fn copy_owner(former: &fs::Metadata, file: &File) {
 pub(crate) fn sync_directory(path: &Path) -> io::Result<()> {
     let Some(directory) = path.parent().filter(|_| cfg!(unix)) else { return Ok(()) };
     let unsupported = [io::ErrorKind::InvalidInput, io::ErrorKind::Unsupported];
-    match File::open(directory).and_then(|directory| directory.sync_all()) {
+    match File::open(directory).and_then(|directory| sync_file(&directory)) {
         Err(error) if unsupported.contains(&error.kind()) => Ok(()),
         result => result,
     }

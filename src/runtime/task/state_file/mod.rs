@@ -45,6 +45,8 @@ pub(crate) struct StateFile {
     alias: String,
     /// Makes the name of the temporary file unique.
     unique: u64,
+    /// Only a node with a fixed ID needs its generation saved.
+    has_fixed_id: bool,
     /// Locked during a write.
     progress: Mutex<Progress>,
 }
@@ -78,6 +80,7 @@ impl Opened {
             cluster: settings.cluster.clone(),
             alias: settings.cluster_alias.clone(),
             unique: identity.nonce.0,
+            has_fixed_id: !settings.id.is_empty(),
             progress: Mutex::default(),
         });
         let reading = file.clone();
@@ -166,7 +169,13 @@ impl StateFile {
             }
         }
         let text = format::encode(&self.cluster, generation, &addresses);
-        if old == Some(Content { generation, addresses, is_damaged: false }) {
+        // Every start has a new generation, and a write can make a file watcher restart the node.
+        let is_current = |old: Content| {
+            !old.is_damaged
+                && old.addresses == addresses
+                && (old.generation == generation || !self.has_fixed_id)
+        };
+        if old.is_some_and(is_current) {
             return Ok(());
         }
         disk::replace(&self.path, text.as_bytes(), self.unique).map_err(|e| {
