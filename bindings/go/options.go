@@ -209,4 +209,10 @@ type Options struct {
 	// How long messages are still queued for a listener that was declared dead without evidence
 	// that its process has exited. Default: 0ms. Allowed: 0ms..24h.
 	MessageGrace time.Duration `gossip:"message_grace"`
+	// Random string that all members share, which turns on encryption. Default: none. Allowed: at
+	// least 32 characters.
+	Secret string `gossip:"secret"`
+	// Makes sends and requests fail with GOSSIP_ERR_NOT_READY while this node is the only member.
+	// Default: false.
+	RequirePeer bool `gossip:"require_peer"`
 }

@@ -41,10 +41,14 @@ func (c Config) LogValue() slog.Value {
 	return slog.AnyValue(map[string]any(c.Redacted()))
 }
 
-// Redacted returns a copy with "(secret)" in place of the keys. It serves like [Config.Redacted].
+// Redacted returns a copy with "(secret)" in place of the keys and the secret. It serves like
+// [Config.Redacted].
 func (o Options) Redacted() Options {
 	if len(o.Keys) > 0 {
 		o.Keys = []string{"(secret)"}
+	}
+	if o.Secret != "" {
+		o.Secret = "(secret)"
 	}
 	return o
 }

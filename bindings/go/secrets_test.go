@@ -53,7 +53,7 @@ func TestNoErrorOrPrintShowsAKey(t *testing.T) {
 
 func TestSettingsPrintAllButSecretsAndMarshalWhole(t *testing.T) {
 	key := newKey(t)
-	options := cg.Options{Cluster: "shop", Keys: []string{key}}
+	options := cg.Options{Cluster: "shop", Keys: []string{key}, Secret: key}
 	for _, each := range []any{options, &options, cg.Config{"cluster": "shop", "keys": key}} {
 		text, name := printed(each), strings.TrimPrefix(fmt.Sprintf("%T{", each), "*")
 		if strings.Contains(text, key[:16]) || !strings.Contains(text, "shop") ||
@@ -65,7 +65,7 @@ func TestSettingsPrintAllButSecretsAndMarshalWhole(t *testing.T) {
 		}
 	}
 	for _, row := range cg.Settings() {
-		if row.Secret && row.Name != "keys" {
+		if row.Secret && row.Name != "keys" && row.Name != "secret" {
 			t.Errorf("Options.Redacted does not know the secret %s", row.Name)
 		}
 	}

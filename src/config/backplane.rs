@@ -22,11 +22,13 @@ pub(super) fn affects(row: &Setting) -> bool {
 }
 
 impl Settings {
-    /// The default of a setting, given these values of `profile`, `backplane` and `seeds`.
+    /// The default of a setting, given these values of `profile`, `backplane`, `seeds` and
+    /// `secret`.
     pub(crate) fn default_of(&self, row: &Setting) -> &'static str {
         match DEFAULTS.iter().find(|(name, ..)| self.backplane && *name == row.name()) {
             Some((_, one_host, _)) if !self.has_seeds() => one_host,
             Some((.., several_hosts)) => several_hosts,
+            None if row.name() == "seal" && !self.secret.is_empty() => "require",
             None => row.default_with(self.profile),
         }
     }

@@ -27,13 +27,19 @@ macro_rules! settings {
             pub follows_seal: bool,
             /// The user has set `bootstrap_timeout`, even if to its default.
             pub is_bootstrap_timeout_explicit: bool,
+            /// The user has set `seal`, even if to its default.
+            pub is_seal_explicit: bool,
         }
 
         impl Default for Settings {
             fn default() -> Settings {
                 Settings {$($(
                     $name: $form$(($argument))?.read($bounds, $default).expect("a valid default"),
-                )+)+ follows_seal: false, is_bootstrap_timeout_explicit: false }
+                )+)+
+                    follows_seal: false,
+                    is_bootstrap_timeout_explicit: false,
+                    is_seal_explicit: false,
+                }
             }
         }
 
@@ -133,6 +139,16 @@ macro_rules! setter {
         /// `BadSetting`.
         pub fn $name(mut self, keys: &str) -> crate::error::Result<Config> {
             self.set(stringify!($name), keys)?;
+            Ok(self)
+        }
+    };
+    (SecretText $name:ident: $type:ty, $(#[$doc:meta])+) => {
+        $(#[$doc])+
+        ///
+        /// # Errors
+        /// `BadSetting`: the secret is too short.
+        pub fn $name(mut self, secret: &str) -> crate::error::Result<Config> {
+            self.set(stringify!($name), secret)?;
             Ok(self)
         }
     };

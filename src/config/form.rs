@@ -9,6 +9,7 @@ use std::time::Duration;
 use super::parse::{self, Parsed};
 use super::row::Type;
 use crate::model::Tags;
+use crate::seal::app_secret::AppSecret;
 use crate::seal::key::KeyRing;
 
 /// Converts between the text and the value of a setting.
@@ -215,5 +216,22 @@ impl Form for KeyList {
 
     fn show(&self, _: &str, value: &KeyRing) -> String {
         value.to_text()
+    }
+}
+
+/// An application's secret.
+pub(super) struct SecretText;
+
+impl Form for SecretText {
+    type Value = AppSecret;
+    const KIND: Type = Type::Text;
+    const SECRET: bool = true;
+
+    fn read(&self, _: &str, text: &str) -> Parsed<AppSecret> {
+        AppSecret::parse(text)
+    }
+
+    fn show(&self, _: &str, value: &AppSecret) -> String {
+        value.expose().to_owned()
     }
 }

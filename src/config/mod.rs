@@ -20,6 +20,7 @@ mod registry;
 pub(crate) mod reload;
 mod roster;
 mod row;
+mod secret;
 pub mod seed;
 pub mod settings;
 mod similar;
@@ -33,6 +34,7 @@ use zeroize::Zeroizing;
 use crate::error::{Error, Result, Status, shown};
 pub use crate::model::TAGS_MAX;
 use crate::model::{SealMode, ZONE_TAG};
+use crate::seal::app_secret::SECRET_MIN;
 use crate::seal::key::has_key;
 pub use profile::Profile;
 pub use roster::RosterRule;
@@ -99,10 +101,12 @@ impl Config {
     /// Notes that a setting was set, and updates the defaults that depend on it.
     fn note_given(&mut self, name: &'static str) {
         self.given.insert(name);
-        if !matches!(name, "profile" | "backplane" | "seeds" | "registry") {
+        if !matches!(name, "profile" | "backplane" | "seeds" | "registry" | "secret") {
             return;
         }
-        let varies = |row: &&Setting| !row.profiles.is_empty() || backplane::affects(row);
+        let varies = |row: &&Setting| {
+            !row.profiles.is_empty() || backplane::affects(row) || row.name() == "seal"
+        };
         for row in ROWS.iter().filter(varies).filter(|row| !self.given.contains(row.name())) {
             let default = self.settings.default_of(row);
             self.settings.write(row, default).expect("all defaults are valid");
@@ -121,6 +125,15 @@ impl Config {
     #[doc(hidden)]
     pub fn is_given(&self, name: &str) -> bool {
         self.given.contains(name)
+    }
+
+    /// Applies the settings that were set in `other`, including secrets.
+    #[doc(hidden)]
+    pub fn merge(&mut self, other: &Config) -> Result<()> {
+        for row in ROWS.iter().filter(|row| other.is_given(row.name())) {
+            self.set(row.name(), &Zeroizing::new(other.settings.read(row)))?;
+        }
+        Ok(())
     }
 
     /// Makes `seal` only the initial mode: the node requires encryption when its cluster does, and
@@ -164,6 +177,7 @@ impl Config {
             ));
         }
         checked.is_bootstrap_timeout_explicit = self.is_given("bootstrap_timeout");
+        checked.is_seal_explicit = self.is_given("seal");
         check_relations(&checked)?;
         Ok(checked)
     }
@@ -201,6 +215,10 @@ pub fn apply_live(settings: &mut Settings, name: &str, value: &str) -> Result<()
     }
     let mut changed = settings.clone();
     write(&mut changed, row, value)?;
+    changed.is_seal_explicit |= name == "seal";
+    if !changed.secret.is_empty() && !changed.is_seal_explicit {
+        changed.seal = SealMode::Require;
+    }
     check_relations(&changed)?;
     if changed.seal < settings.seal {
         // Other members drop plain packets of a node that has sealed.
@@ -229,7 +247,7 @@ pub(crate) fn find(name: &str) -> Result<&'static Setting> {
         };
         Error::new(
             Status::UnknownSetting,
-            format!("there is no setting {}{hint}", shown_name(name)),
+            format!("there is no setting {}{hint}", shown_unless_secret(name)),
         )
     })
 }
@@ -238,6 +256,14 @@ pub(crate) fn find(name: &str) -> Result<&'static Setting> {
 /// a line without `=` before it.
 fn shown_name(text: &str) -> String {
     if text.len() > NAME_SHOWN_MAX {
+        return format!("({} bytes, not shown)", text.len());
+    }
+    shown(text)
+}
+
+/// Like [`shown_name`], for a text that may be a misplaced `secret`, which is shorter than a key.
+fn shown_unless_secret(text: &str) -> String {
+    if text.len() >= SECRET_MIN {
         return format!("({} bytes, not shown)", text.len());
     }
     shown(text)
@@ -299,10 +325,10 @@ fn check_relations(settings: &Settings) -> Result<()> {
             ));
         }
     }
-    let has_keys = !settings.keys.is_empty() || !settings.keys_file.is_empty();
+    let has_keys = !settings.all_keys()?.is_empty() || !settings.keys_file.is_empty();
     if settings.seal != SealMode::Off && !has_keys {
         let mode = settings.seal.word();
-        let text = format!("seal={mode} needs keys; set keys or keys_file first");
+        let text = format!("seal={mode} needs keys; set keys or keys_file first, or set secret");
         return Err(Error::new(Status::BadSetting, text));
     }
     if settings.cluster_alias == settings.cluster {
@@ -580,7 +606,7 @@ mod tests {
         config.set("seal", "accept").unwrap();
         assert_eq!(
             config.settings().unwrap_err().message(),
-            "seal=accept needs keys; set keys or keys_file first"
+            "seal=accept needs keys; set keys or keys_file first, or set secret"
         );
         config.set("keys", key).unwrap();
         assert_eq!(config.get("keys").unwrap(), "(secret)");

@@ -40,7 +40,7 @@ pub(crate) fn reload(settings: &mut Settings, config: &Config) -> Result<Reloade
             found.not_live.push(row.name());
         }
     }
-    let lacks_keys = settings.keys_file.is_empty() && changed.keys.is_empty();
+    let lacks_keys = settings.keys_file.is_empty() && changed.all_keys()?.is_empty();
     if lacks_keys && !wanted.keys_file.is_empty() && wanted.seal != SealMode::Off {
         let mode = wanted.seal.word();
         let text = format!(
@@ -51,6 +51,7 @@ pub(crate) fn reload(settings: &mut Settings, config: &Config) -> Result<Reloade
     // Checks the direction of `seal`, and all new values against each other.
     changed.seal = settings.seal;
     apply_live(&mut changed, "seal", wanted.seal.word())?;
+    changed.is_seal_explicit = given.is_seal_explicit;
     changed.follows_seal = wanted.follows_seal && !changed.keys.is_empty();
     *settings = changed;
     Ok(found)

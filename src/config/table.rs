@@ -1,6 +1,6 @@
 //! The table of settings. A row is the only declaration of its setting: the field of [`Settings`],
 //! the method of `Config`, the row of the C interface and the documentation all follow from it.
-//! After a change, `make generate` updates the bindings and `docs/configuration.md`.
+//! After a change, `make generate` updates the bindings and the documentation.
 //!
 //! ```text
 //! /// The description, in plain text.
@@ -18,14 +18,15 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use super::declare::settings;
-use super::form::AddressList;
 use super::form::{Address, Choice, Integer, KeyList, SeedList, Size, Switch, TagList, Text, Time};
+use super::form::{AddressList, SecretText};
 use super::parse::{self, CLUSTER_MAX};
 use super::profile::Profile;
 use super::roster::RosterRule;
 pub use super::row::{Group, Setting, Type};
 use crate::model::event::Level;
 use crate::model::{NAME_MAX, SealMode, Tags};
+use crate::seal::app_secret::AppSecret;
 use crate::seal::key::KeyRing;
 
 /// The setting with this name.
@@ -64,6 +65,12 @@ settings! {
         /// node joins it. A node can list itself, so all nodes can share one seed list.
         5 seeds: Vec<String> = "", SeedList in "up to 64 seeds", Live;
 
+        /// Random string that all members share, which turns on encryption. It can be a secret that
+        /// your application already has, such as Django's SECRET_KEY. The node derives its first
+        /// encryption key from it, and seal defaults to require. Any keys in keys or keys_file
+        /// follow that key, which lets you rotate the secret.
+        75 secret: AppSecret = "", SecretText in "at least 32 characters", Live;
+
         /// File that holds the cluster's encryption keys, one per line, as an alternative to keys.
         /// Lines that start with # are ignored. The node rereads the file every 2 s. A change that
         /// would disconnect another member is postponed until that member has the new keys too,
@@ -73,8 +80,9 @@ settings! {
         /// Encryption mode. With require, all packets are encrypted and authenticated, and
         /// plaintext packets are dropped. With accept, the node encrypts traffic to members that
         /// share a key and uses plaintext with the rest; this is a migration step and gives no
-        /// protection. With off, all packets are plaintext. Both accept and require need keys. A
-        /// running node can only move forward, from off to accept to require.
+        /// protection. With off, all packets are plaintext. Both accept and require need a secret
+        /// or keys. With a secret, the default is require. A running node can only move forward,
+        /// from off to accept to require.
         47 seal: SealMode = "off", Choice(&SealMode::ALL) in "off accept require", Live;
     }
 
@@ -460,6 +468,12 @@ settings! {
         /// are the first to be dropped if max_message_buffer is full. The effective value is at
         /// most departed_grace.
         74 message_grace: Duration = "0ms", Time in "0ms..24h", Fixed;
+
+        /// Makes sends and requests fail with GOSSIP_ERR_NOT_READY while this node is the only
+        /// member. The framework adapters wait 15 s for another member, and then report an error.
+        /// Turn it on in jobs that only publish, so that a wrong secret, cluster name or seed list
+        /// fails the job.
+        76 require_peer: bool = "off", Switch in "on off", Fixed;
     }
 
     "Split-brain resolver" {

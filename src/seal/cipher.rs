@@ -6,7 +6,7 @@
 use std::hash::Hasher;
 
 use ring::aead::{Aad, CHACHA20_POLY1305, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
-use ring::{digest, hmac};
+use ring::{digest, hkdf, hmac};
 use siphasher::sip::SipHasher24;
 use zeroize::Zeroizing;
 
@@ -81,6 +81,17 @@ fn nonce(number: u64) -> Nonce {
     let mut nonce = [0; NONCE_LEN];
     nonce[NONCE_LEN - size_of::<u64>()..].copy_from_slice(&number.to_le_bytes());
     Nonce::assume_unique_for_key(nonce)
+}
+
+/// Derives a key with HKDF-SHA256 (RFC 5869), without a salt.
+pub(super) fn derive_key(material: &[u8], info: &[u8]) -> Zeroizing<[u8; KEY]> {
+    let mut key = Zeroizing::new([0; KEY]);
+    hkdf::Salt::new(hkdf::HKDF_SHA256, &[])
+        .extract(material)
+        .expand(&[info], hkdf::HKDF_SHA256)
+        .and_then(|output| output.fill(&mut key[..]))
+        .expect("a key has the size of one hash");
+    key
 }
 
 /// The first bytes of the hash of a key.

@@ -4,6 +4,7 @@
 //! engine's `sealing` their salts and counters. May use `model`. Nothing here locks, waits, or
 //! draws random numbers.
 
+pub mod app_secret;
 pub mod cipher;
 pub mod key;
 pub mod window;

@@ -2,6 +2,7 @@
 //! publishes them.
 
 use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use crate::error::{Error, Status};
 use crate::lock::Mutex;
@@ -48,13 +49,16 @@ pub(super) fn one_line(text: &str, chars_max: usize) -> String {
 
 /// One message per cause. No other lock is taken under this one.
 #[derive(Default)]
-pub(crate) struct Alerts(Mutex<BTreeMap<&'static str, String>>);
+pub(crate) struct Alerts {
+    raised: Mutex<BTreeMap<&'static str, String>>,
+    is_exposed: AtomicBool,
+}
 
 impl Alerts {
     /// Keeps a message as one line, unless its cause already has one or is not published.
     pub(crate) fn raise(&self, cause: &str, text: &str) {
         if let Some(cause) = CAUSES.iter().find(|known| **known == cause) {
-            self.0.lock().entry(cause).or_insert_with(|| one_line(text, TEXT_MAX));
+            self.raised.lock().entry(cause).or_insert_with(|| one_line(text, TEXT_MAX));
         }
     }
 
@@ -65,8 +69,17 @@ impl Alerts {
         }
     }
 
+    /// Notes that this is a long-running node whose port other hosts can reach.
+    pub(crate) fn note_exposure(&self) {
+        self.is_exposed.store(true, Ordering::Relaxed);
+    }
+
+    pub(crate) fn is_exposed(&self) -> bool {
+        self.is_exposed.load(Ordering::Relaxed)
+    }
+
     /// Removes the messages that were raised since the last call.
     pub(crate) fn take(&self) -> BTreeMap<&'static str, String> {
-        std::mem::take(&mut *self.0.lock())
+        std::mem::take(&mut *self.raised.lock())
     }
 }

@@ -62,6 +62,7 @@ impl Goal {
             Goal::Delivered => store.is_delivered(messages()),
             Goal::SendRoom(bytes) => {
                 let has_room = store.is_synced()
+                    && store.check_peer().is_ok()
                     && store.messages.buffer.has_room(bytes, store.members.present());
                 // A kept lane has no timer that would wake the engine to drop it.
                 if !has_room && ticket.set(0).is_ok() {

@@ -155,7 +155,7 @@ impl Store {
             roster: Mutex::default(),
             seats: Mutex::default(),
             shared: shared::Shared::default(),
-            messages: messages::Messages::new(settings.max_message_buffer, wake_engine),
+            messages: messages::Messages::new(&settings, wake_engine),
             roster_key: settings.roster_key.as_str().into(),
             flush: flush::FlushState::default(),
             members,

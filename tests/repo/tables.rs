@@ -31,6 +31,8 @@ fn good(row: &Setting) -> Vec<(String, String)> {
             .collect(),
         Type::Text => {
             let values: &[&str] = match row.name() {
+                // Secrets are never shown.
+                "secret" => &[],
                 "bind" => &["127.0.0.1:0", "[::]:4711"],
                 "advertise" => &["10.0.0.7", "host.example:4711", "[::1]:4711"],
                 "registry" => &["shop:4711", "dnssrv+_gossip._udp.shop", "file+/etc/members"],
@@ -133,6 +135,7 @@ fn each_default_survives_text_and_back() {
         let mut again = again.settings().unwrap();
         // The bootstrap rule distinguishes an explicit timeout from the same value by default.
         assert!(std::mem::take(&mut again.is_bootstrap_timeout_explicit));
+        assert!(std::mem::take(&mut again.is_seal_explicit));
         assert_eq!(format!("{again:?}"), format!("{settings:?}"));
     }
     assert_eq!(format!("{:?}", Config::new()), "Config");

@@ -101,6 +101,7 @@ fn files() -> Vec<(&'static str, String)> {
         ("bindings/node/src/generated/records.ts", node::packed::decoders()),
         ("bindings/node/src/generated/settings.ts", node::settings()),
         ("docs/configuration.md", tables::configuration()),
+        ("docs/reference/settings.md", tables::settings()),
         ("docs/status.md", tables::statuses()),
     ];
     #[cfg(feature = "proto")]

@@ -10,8 +10,8 @@ const COMMON: [&str; 15] = [
     "bind",
     "seeds",
     "advertise",
+    "secret",
     "seal",
-    "keys_file",
     "id",
     "name",
     "tags",
@@ -34,9 +34,13 @@ const C_NAMES: [(&str, &str); 4] = [
 
 /// `docs/configuration.md`.
 pub fn configuration() -> String {
-    include_str!("configuration.md.in")
-        .replace("{common}\n", &common_settings())
-        .replace("{other}\n", &other_settings())
+    include_str!("configuration.md.in").replace("{common}\n", &common_settings())
+}
+
+/// `docs/reference/settings.md`.
+pub fn settings() -> String {
+    include_str!("settings.md.in")
+        .replace("{all}\n", &all_settings())
         .replace("{profiles}\n", &profiles())
 }
 
@@ -52,21 +56,17 @@ fn common_settings() -> String {
     table + &sections
 }
 
-/// One table of all other settings. Each row has an anchor, so that any setting can be linked.
-fn other_settings() -> String {
-    let mut table =
-        String::from("| Setting | Default | Allowed | Description |\n| --- | --- | --- | --- |\n");
-    for Group { title, indexes } in GROUPS {
-        let rows = indexes.iter().map(|index| &ROWS[*index]);
-        let lines: String = rows.filter(|row| !COMMON.contains(&row.name())).map(line).collect();
-        if !lines.is_empty() {
-            table += &format!("| **{title}** | | | |\n{lines}");
-        }
-    }
-    table
+/// A table for each group. Each row has an anchor, so that any setting can be linked.
+fn all_settings() -> String {
+    const HEAD: &str = "| Setting | Default | Allowed | Description |\n| --- | --- | --- | --- |";
+    let section = |group: &Group| {
+        let lines: String = group.indexes.iter().map(|index| line(&ROWS[*index])).collect();
+        format!("## {}\n\n{HEAD}\n{lines}", group.title)
+    };
+    GROUPS.iter().map(section).collect::<Vec<_>>().join("\n")
 }
 
-/// The line of a setting in the table of other settings.
+/// The line of a setting in the reference.
 fn line(row: &Setting) -> String {
     let name = row.name();
     let cells = [default(row), allowed(row), description(row)].join(" | ");

@@ -337,6 +337,12 @@ public:
     result<void> try_message_grace(std::chrono::milliseconds value) {
         return put("message_grace", setting_text(value));
     }
+    /// Random string that all members share, which turns on encryption. Default: none. Allowed: at
+    /// least 32 characters.
+    result<void> try_secret(std::string_view value) { return put("secret", setting_text(value)); }
+    /// Makes sends and requests fail with GOSSIP_ERR_NOT_READY while this node is the only member.
+    /// Default: off. Allowed: on off.
+    result<void> try_require_peer(bool value) { return put("require_peer", setting_text(value)); }
 
 #if CLUSTER_GOSSIP_EXCEPTIONS
     // Throwing forms of the functions above, which can be chained.
@@ -451,6 +457,8 @@ public:
     C &registry(std::string_view value) { return checked(try_registry(value)); }
     C &registry_ttl(std::chrono::milliseconds value) { return checked(try_registry_ttl(value)); }
     C &message_grace(std::chrono::milliseconds value) { return checked(try_message_grace(value)); }
+    C &secret(std::string_view value) { return checked(try_secret(value)); }
+    C &require_peer(bool value) { return checked(try_require_peer(value)); }
 #endif
 
 private:

@@ -731,5 +731,25 @@ namespace ClusterGossip
             get => Typed<TimeSpan?>("message_grace");
             set => this["message_grace"] = value;
         }
+
+        /// <summary>
+        /// Random string that all members share, which turns on encryption. Default: none. Allowed:
+        /// at least 32 characters.
+        /// </summary>
+        public string? Secret
+        {
+            get => Typed<string?>("secret");
+            set => this["secret"] = value;
+        }
+
+        /// <summary>
+        /// Makes sends and requests fail with GOSSIP_ERR_NOT_READY while this node is the only
+        /// member. Default: off. Allowed: on off.
+        /// </summary>
+        public bool? RequirePeer
+        {
+            get => Typed<bool?>("require_peer");
+            set => this["require_peer"] = value;
+        }
     }
 }

@@ -8,9 +8,11 @@ use std::collections::BTreeMap;
 
 use zeroize::Zeroizing;
 
+use super::lint;
 use super::tree::{Lines, Node, Value, error_at};
 use crate::config::parse::Parsed;
 use crate::config::text::names::{is_service_link, named, without_prefix};
+use crate::config::text::secret;
 use crate::config::text::value::{Variables, filled};
 use crate::error::Result;
 
@@ -18,7 +20,12 @@ use crate::error::Result;
 const EXPANSION_MAX: usize = 16 << 20;
 
 /// Returns a map of settings, with variables expanded. Ignores the `skipped` settings.
-pub(super) fn parse(text: &str, environment: Variables, skipped: &[&str]) -> Result<Node> {
+pub(super) fn parse(
+    text: &str,
+    environment: Variables,
+    skipped: &[&str],
+    warnings: &mut Vec<String>,
+) -> Result<Node> {
     let (lines, mut rest, expansion) = (Lines::of(text), text, Cell::new(0usize));
     let mut defined = BTreeMap::<&str, Option<Zeroizing<String>>>::new();
     let mut settings = BTreeMap::new();
@@ -32,7 +39,15 @@ pub(super) fn parse(text: &str, environment: Variables, skipped: &[&str]) -> Res
             expansion.set(expansion.get() + value.len());
             Some(value)
         };
-        let value = written.and_then(|(quote, text)| evaluate(quote, text, &lookup));
+        if let Ok((None, text)) = &written {
+            warnings
+                .extend(lint::shell_syntax(name, text).map(|why| format!("line {line}: {why}")));
+        }
+        let is_secret = without_prefix(name).is_some_and(|it| it.eq_ignore_ascii_case("secret"));
+        let value = written.and_then(|(quote, text)| match quote {
+            None | Some('"') if is_secret => evaluate_secret(quote, text, &lookup),
+            _ => evaluate(quote, text, &lookup),
+        });
         let content = value.as_ref().map_or("", |value| value.as_str());
         if expansion.get() > EXPANSION_MAX {
             let why = format!("variables expand to more than {} MiB", EXPANSION_MAX >> 20);
@@ -106,6 +121,17 @@ fn quoted(text: &str, quote: char) -> Option<(&str, &str)> {
         }
     }
     None
+}
+
+fn evaluate_secret(
+    quote: Option<char>,
+    text: &str,
+    variables: Variables,
+) -> Parsed<Zeroizing<String>> {
+    if quote.is_some() && text.contains('\\') {
+        return Err("has a backslash, which tools read differently; use single quotes".into());
+    }
+    secret::expand(text, Some(variables))
 }
 
 fn evaluate(quote: Option<char>, text: &str, variables: Variables) -> Parsed<Zeroizing<String>> {

@@ -5,6 +5,7 @@
 mod dotenv;
 mod format;
 mod json;
+mod lint;
 mod toml;
 mod tree;
 mod value;
@@ -50,7 +51,10 @@ impl Config {
             ConfigFormat::Yaml => yaml::parse(text)?,
             ConfigFormat::Json => Vec::from_iter(json::parse(text)?),
             ConfigFormat::Dotenv if file.section.is_empty() => {
-                vec![dotenv::parse(text, variables, self.skipped)?]
+                let mut warnings = Vec::new();
+                let root = dotenv::parse(text, variables, self.skipped, &mut warnings)?;
+                self.note(file.name, warnings);
+                vec![root]
             }
             ConfigFormat::Dotenv => {
                 return Err(bad("a .env file has no sections; omit the section"));
@@ -75,21 +79,23 @@ impl Config {
             }
             let invalid = |why| error_at(node.line, format!("{name}: the value {why}"));
             let mut text = value::text(row, node, variables).map_err(invalid)?;
+            let mut warnings = Vec::new();
             if name == "tags" && file.format == ConfigFormat::Dotenv {
                 // The variable must mean the same as when a shell or Docker exports it.
-                let mut warnings = Vec::new();
                 text = tags::read(&text, &mut warnings).map_err(invalid)?.into();
-                let place = format!("{}: line {}", file.name, node.line);
-                self.warnings.extend(warnings.iter().map(|warning| format!("{place}: {warning}")));
             }
             self.set(name, &text).map_err(located)?;
-            if name != "tags" && has_placeholder(row, &text) {
-                self.warnings.push(format!(
-                    "{}: line {}: {name} seems to contain a placeholder, which is taken literally; \
-                     write ${{NAME}} for an environment variable",
-                    file.name, node.line
+            if file.format != ConfigFormat::Dotenv {
+                warnings.extend(lint::bare_variable(row, node));
+                warnings.extend(lint::joined_tags(row, node, &text));
+            }
+            if name != "tags" && !row.secret && has_placeholder(row, &text) {
+                warnings.push(format!(
+                    "{name} seems to contain a placeholder, which is taken literally; write \
+                     ${{NAME}} for an environment variable"
                 ));
             }
+            self.note(&format!("{}: line {}", file.name, node.line), warnings);
         }
         Ok(())
     }

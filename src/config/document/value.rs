@@ -5,6 +5,7 @@ use zeroize::Zeroizing;
 use super::tree::{Entry, Node, Value};
 use crate::config::parse::{self, Parsed};
 use crate::config::table::{Setting, Type};
+use crate::config::text::secret;
 use crate::config::text::value::{Variables, variable};
 use crate::config::{VALUE_LEN_MAX, shown_name};
 
@@ -21,6 +22,9 @@ pub(super) fn text(row: &Setting, node: &Node, variables: Option<Variables>) -> 
             join(&mut items.iter().map(|item| scalar(item, variables)))?
         }
         Value::Map(entries) if row.name() == "tags" => join(&mut entries.iter().map(tag))?,
+        Value::Scalar(text) if row.name() == "secret" && variables.is_some() => {
+            secret::expand(text.trim_end_matches(['\r', '\n']), variables)?
+        }
         _ => scalar(node, variables)?,
     };
     // Most programs read such a number as seconds, but our settings files read milliseconds.

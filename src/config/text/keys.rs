@@ -23,7 +23,7 @@ pub(crate) fn keys_of_file(text: &str) -> Parsed<KeyRing> {
             .fold(content, |text, comment| text.split(comment).next().unwrap_or(text));
         let content = match split(content).and_then(|(name, _, rest)| Some((setting(name)?, rest)))
         {
-            Some((row, rest)) if row.secret => rest,
+            Some((row, rest)) if row.name() == "keys" => rest,
             Some(_) => {
                 let number = line.number;
                 return Err(format!(

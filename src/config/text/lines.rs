@@ -4,7 +4,7 @@ use zeroize::Zeroizing;
 
 use super::names::{bad, check_tag, keyword, named, setting};
 use crate::config::list::closing_quote;
-use crate::config::shown_name;
+use crate::config::shown_unless_secret;
 use crate::config::table::{Setting, Type};
 use crate::error::{Error, Result};
 use crate::seal::key::Key;
@@ -137,7 +137,10 @@ fn read_one<'a>(first: Content<'a>, rest: &mut &[Content]) -> Result<Found<'a>> 
         )));
     }
     let Some((name, separator, value)) = split(first.text) else {
-        return Err(bad(format!("{} is not of the form name=value", shown_name(first.text))));
+        return Err(bad(format!(
+            "{} is not of the form name=value",
+            shown_unless_secret(first.text)
+        )));
     };
     let is_yaml = separator == ':';
     let is_nested = |next: &Content| next.indent > first.indent;

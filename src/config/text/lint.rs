@@ -3,9 +3,10 @@
 use super::lines::{LOAD_HINT, Line};
 use crate::config::parse;
 use crate::config::table::{Setting, Type};
+use crate::seal::app_secret::SECRET_MIN;
 
 /// Setting names that applications commonly use for something else.
-const COMMON_NAMES: [&str; 12] = [
+const COMMON_NAMES: [&str; 13] = [
     "advertise",
     "bind",
     "cluster",
@@ -14,6 +15,7 @@ const COMMON_NAMES: [&str; 12] = [
     "log_level",
     "name",
     "profile",
+    "secret",
     "seeds",
     "tags",
     "weight",
@@ -53,6 +55,22 @@ pub(super) fn foreign_syntax(line: &Line) -> Option<String> {
         return None;
     };
     Some(format!("{name} seems to contain {syntax}, which is taken literally; {LOAD_HINT}"))
+}
+
+/// `secret` is a valid tag name, so `tags = role=web secret=...` cannot be an error.
+pub(super) fn misplaced_secret(line: &Line) -> Option<String> {
+    let name = line.row.name();
+    let is_assigned = |rest: &str| {
+        let value = rest.trim_start().strip_prefix(['=', ':']).unwrap_or_default();
+        let value = value.split(',').next().unwrap_or_default();
+        value.len() >= SECRET_MIN || value.contains('$')
+    };
+    (!line.row.secret && line.value.split("secret").skip(1).any(is_assigned)).then(|| {
+        format!(
+            "secret is read as a part of {name}, so it is visible and encrypts nothing; if you \
+             mean the setting, move it to its own line before {name}"
+        )
+    })
 }
 
 /// Whether a double-quoted string that is no Windows path has an escape that we do not decode.

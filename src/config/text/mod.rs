@@ -9,6 +9,7 @@ mod lines;
 mod lint;
 mod literal;
 pub(super) mod names;
+pub(super) mod secret;
 pub(super) mod tags;
 pub(super) mod value;
 
@@ -16,7 +17,7 @@ use std::collections::BTreeMap;
 
 use zeroize::Zeroizing;
 
-use super::{Config, parse};
+use super::{Config, parse, refusal};
 use crate::error::Result;
 pub(crate) use keys::keys_of_file;
 pub(crate) use names::PREFIX;
@@ -116,6 +117,7 @@ impl Config {
             let mut warnings = warnings.map_err(|error| error.within(place(line.number)))?;
             warnings.extend(lint::foreign_section(line, has_our_section));
             warnings.extend(lint::foreign_syntax(line));
+            warnings.extend(lint::misplaced_secret(line));
             config.note(&place(line.number), warnings);
         }
         *self = config;
@@ -131,7 +133,12 @@ impl Config {
     ) -> Result<Vec<String>> {
         let name = line.row.name();
         let mut warnings = Vec::new();
-        let mut value = value::read(line.row, &line.value, variables, &mut warnings)?;
+        let mut value = match name {
+            "secret" => {
+                secret::read(&line.value, variables).map_err(|why| refusal(line.row, "", &why))?
+            }
+            _ => value::read(line.row, &line.value, variables, &mut warnings)?,
+        };
         let is_handwritten = variables.is_some() || line.has_colon;
         warnings.extend(lint::missing_unit(line.row, &value, is_handwritten));
         let first = earlier.get(name).filter(|first| first.value != value);
@@ -182,6 +189,11 @@ impl Config {
                     "{other} and {name} are the same setting; remove one of them"
                 )));
             }
+            if row.name() == "secret" {
+                // It must equal the variable that the application reads, whatever it contains.
+                config.set("secret", text).map_err(|error| error.within(name))?;
+                continue;
+            }
             let mut warnings = Vec::new();
             lines::of_variable(row, text)
                 .and_then(|text| value::read(row, &text, Some(variables), &mut warnings))
@@ -194,7 +206,7 @@ impl Config {
         Ok(())
     }
 
-    fn note(&mut self, place: &str, warnings: Vec<String>) {
+    pub(super) fn note(&mut self, place: &str, warnings: Vec<String>) {
         self.warnings.extend(warnings.iter().map(|text| format!("{place}: {text}")));
     }
 }

@@ -100,7 +100,7 @@ impl ForeignKey {
             cx.warn("plain", Status::BadSetting, || {
                 format!(
                     "received plaintext packets from {from}, but this node has seal=require. Set \
-                     `keys` and `seal` on the sender too"
+                     `keys` and `seal` on the sender too, or the same `secret`"
                 )
             });
         }
@@ -187,7 +187,7 @@ pub(in crate::engine) fn count(cx: &mut Context, from: SocketAddr, reject: Rejec
             cx.warn("sealed", Status::BadSetting, || {
                 format!(
                     "received encrypted packets from {from}, but this node has no keys. Set `keys` \
-                     and `seal` to match the cluster"
+                     and `seal` to match the cluster, or the same `secret`"
                 )
             });
         }

@@ -64,7 +64,10 @@ impl PublishedAlerts {
             self.current.remove("test_cut");
         }
         let lines = self.current.iter().map(|(cause, alert)| format!("{cause} {}\n", alert.text));
-        let text: String = lines.collect();
+        let mut text: String = lines.collect();
+        if cx.store.alerts.is_exposed() && cx.settings.needs_plaintext_notice() {
+            text += "plaintext accepts plaintext from the network\n";
+        }
         if text == self.published || !cx.is_active() {
             return;
         }

@@ -10,6 +10,7 @@ use crate::config::text::PREFIX;
 use crate::error::{Error, Result, Status, shown};
 use crate::runtime::host::name::host_name;
 use crate::runtime::host::text_file;
+use crate::runtime::task::keys_file;
 
 /// The value of a variable of this process. Shells have `HOSTNAME` without exporting it.
 fn variable(name: &str) -> Option<String> {
@@ -104,6 +105,16 @@ impl Config {
     pub fn read_env(&mut self) -> Result<()> {
         let bytes = std::ffi::OsString::into_encoded_bytes;
         self.read_raw_variables(std::env::vars_os().map(|(n, value)| (bytes(n), bytes(value))))
+    }
+
+    /// Checks the settings against each other, and reads the keys file, without opening a node.
+    #[doc(hidden)]
+    pub fn validate(&self) -> Result<()> {
+        let mut settings = self.settings()?;
+        if !settings.keys_file.is_empty() {
+            settings.keys = keys_file::read(&settings.keys_file)?;
+        }
+        settings.all_keys().map(drop)
     }
 
     /// Like [`Config::read_variables`]. The variables of other programs need not be UTF-8.

@@ -41,6 +41,11 @@ pub(super) fn missing(shared: &Shared, goal: Goal, waited: Option<Duration>) -> 
             not_synced(shared, &after)?
         }
         Goal::Sent(_) | Goal::Delivered | Goal::SendRoom(_) => {
+            if matches!(goal, Goal::SendRoom(_))
+                && let Err(error) = shared.store.check_peer()
+            {
+                return Ok(format!("cannot send{after}: {}", error.message()));
+            }
             let members = shared.with_engine(|engine, _| engine.message_progress())?;
             let bytes = shared.store.messages.buffer.used();
             format!("{bytes} bytes of messages are not acknowledged by {members}{after}")

@@ -45,6 +45,9 @@ pub(crate) enum Input {
     Networks(Option<String>),
     /// The expected member has answered on a connection.
     GreetingAnswered(SocketAddr),
+    /// The process at this address has rejected the greeting, and its port's label does not name
+    /// another cluster.
+    GreetingRejected(SocketAddr),
     /// The wait for an echo of the host of this address ended.
     Echo { to: SocketAddr, is_answered: bool },
     /// It is time to check whether the host still has the advertised address.

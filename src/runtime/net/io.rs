@@ -230,7 +230,7 @@ impl Io for Net {
             let timeout = timeout.clamp(GREETING_TIMEOUT_MIN, GREETING_TIMEOUT_MAX);
             let input = match greet(connection, &greeting, timeout).await {
                 Greeted::Member => Input::GreetingAnswered(to),
-                Greeted::Other => connected(Reached::Other),
+                Greeted::Other => Input::GreetingRejected(to),
                 Greeted::Nobody => Input::GreetingUnanswered(to),
             };
             report(input).await;

@@ -14,6 +14,7 @@ pub(crate) mod lan;
 mod local;
 mod named;
 mod other_port;
+pub(crate) mod own_ports;
 pub(crate) mod port_label;
 mod reports;
 pub(crate) mod resolve;

@@ -16,7 +16,7 @@ use crate::runtime::host::fork::{self, FdGuard};
 use crate::runtime::host::interfaces::{self, HostAddress};
 use crate::runtime::net::choose::is_link_local;
 use crate::runtime::net::reports;
-use crate::runtime::net::{local, resolve};
+use crate::runtime::net::{local, own_ports, resolve};
 
 /// Maximum number of attempts to bind. If the system chooses the port, each is at another one,
 /// because a port free for UDP may be taken for TCP.
@@ -215,6 +215,11 @@ fn first_bound(candidates: &[SocketAddr], ports: Ports, host: &[HostAddress]) ->
         }
         _ => {}
     }
+    if e.kind() == io::ErrorKind::AddrInUse
+        && let Some(advice) = own_ports::advice(address.ip(), ports)
+    {
+        text += &format!(". However, {advice}");
+    }
     Err(Error::new(status, text).caused_by(e))
 }
 
@@ -228,7 +233,7 @@ fn bind_within(mut address: SocketAddr, ports: Ports) -> io::Result<Bound> {
             address.set_port(port);
             match bind_pair(address) {
                 Err(e) if e.kind() == io::ErrorKind::AddrInUse => last = e,
-                // Windows reports so the ports that it has reserved.
+                // Windows reports so the ports that it has reserved, or that are used exclusively.
                 Err(e) if cfg!(windows) && e.kind() == io::ErrorKind::PermissionDenied => {}
                 result => return result,
             }
@@ -356,6 +361,10 @@ fn bind_pair(address: SocketAddr) -> io::Result<Bound> {
     let _ = udp.set_recv_buffer_size(RECEIVE_BUFFER);
     let _ = udp.set_send_buffer_size(SEND_BUFFER);
     reports::request(&udp, domain, dual);
+    // Every node binds UDP first, so this protects both ports. On TCP, the option would block a
+    // restart until the former process's connections have ended.
+    #[cfg(windows)]
+    super::windows::use_exclusively(&udp)?;
     udp.bind(&address.into())?;
     let udp: UdpSocket = udp.into();
     let local = udp.local_addr()?;

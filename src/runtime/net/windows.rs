@@ -59,6 +59,23 @@ fn control<T>(socket: &impl AsRawSocket, code: u32, input: &T) {
     };
 }
 
+/// Sets `SO_EXCLUSIVEADDRUSE`. Without it, another socket can bind 127.0.0.1:4711 while this socket
+/// has 0.0.0.0:4711, and takes over its local traffic.
+#[allow(unsafe_code)]
+pub(crate) fn use_exclusively(socket: &impl AsRawSocket) -> io::Result<()> {
+    use windows_sys::Win32::Networking::WinSock::{
+        SO_EXCLUSIVEADDRUSE, SOCKET, SOL_SOCKET, setsockopt,
+    };
+
+    let on = 1i32.to_ne_bytes();
+    let socket = socket.as_raw_socket() as SOCKET;
+    // SAFETY: the socket is open, and `on` is valid for the given length until the call returns.
+    let result = unsafe {
+        setsockopt(socket, SOL_SOCKET, SO_EXCLUSIVEADDRUSE, on.as_ptr(), on.len() as i32)
+    };
+    if result == 0 { Ok(()) } else { Err(io::Error::last_os_error()) }
+}
+
 /// Keeps "port unreachable" and "time exceeded" from failing later receives on a UDP socket.
 pub(crate) fn ignore_reports(socket: &impl AsRawSocket) {
     for code in [SIO_UDP_CONNRESET, SIO_UDP_NETRESET] {

@@ -9,6 +9,7 @@ pub(crate) mod driver;
 pub(crate) mod keys_file;
 pub(crate) mod node_core;
 pub(crate) mod open;
+mod plaintext;
 pub(crate) mod shared_file;
 pub(crate) mod state_file;
 pub(crate) mod stderr;

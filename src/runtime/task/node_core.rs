@@ -9,8 +9,8 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use crate::config::settings::Settings;
-use crate::engine::Engine;
 use crate::engine::drain::drain;
+use crate::engine::{Engine, Reached};
 use crate::error::{Error, Result, Status, node_closed};
 use crate::lock::Mutex;
 use crate::model::NodeState;
@@ -140,6 +140,10 @@ impl Core {
                 if let Some(decision) = self.address.on_looked_up(result) {
                     self.advertise(store, now, decision);
                 }
+            }
+            Input::GreetingRejected(to) => {
+                store.note_rejection(to);
+                self.engine.handle_connected(now, to, Reached::Other);
             }
             Input::GreetingUnanswered(to) => self.engine.handle_greeting_unanswered(now, to),
             Input::GreetingAnswered(to) => self.engine.handle_greeting_answered(now, to),
@@ -362,7 +366,7 @@ impl Shared {
         let mut settings = self.settings.lock();
         let mut changed = settings.clone();
         change(&mut changed)?;
-        let in_force = Arc::new(in_force(&changed));
+        let in_force = Arc::new(in_force(&changed)?);
         self.with_engine(|engine, now| {
             engine.check_sealing(&in_force).map(|()| engine.reconfigure(now, in_force))
         })??;

@@ -20,6 +20,7 @@ use crate::runtime::host::{clock, floats, pool, signals};
 use crate::runtime::net::advertise::AddressPolicy;
 use crate::runtime::net::inbox::{INBOX, Input};
 use crate::runtime::net::io::Net;
+use crate::runtime::net::own_ports;
 use crate::runtime::net::port_label::PortLabel;
 use crate::runtime::net::seeds::Finder;
 use crate::runtime::net::socket::{self, AddressMap, Bound};
@@ -30,6 +31,7 @@ use crate::runtime::net::udp::Udp;
 use crate::runtime::task::driver::Driver;
 use crate::runtime::task::keys_file;
 use crate::runtime::task::node_core::{Core, Parts, Shared, TARGET};
+use crate::runtime::task::plaintext;
 use crate::runtime::task::shared_file::SharedFile;
 use crate::runtime::task::state_file::Opened;
 use crate::runtime::task::tracer::{self, Tracer};
@@ -96,7 +98,7 @@ fn open_here(mut settings: Settings, id: u64) -> Result<Arc<Shared>> {
 
     let signals = Arc::new(Signals::new(seat.waker()));
     let given = settings.clone();
-    let settings = Arc::new(in_force(&settings));
+    let settings = Arc::new(in_force(&settings)?);
     let store = Arc::new(Store::sharing(
         id,
         identity.life(),
@@ -131,6 +133,7 @@ fn open_here(mut settings: Settings, id: u64) -> Result<Arc<Shared>> {
     let shared = Shared::new(parts, shared_file);
     address.start(&tasks, inbox);
     follow_files(&shared, &tasks);
+    tasks.spawn(plaintext::announce(shared.store.clone(), local));
     seat.start(Box::new(Driver { shared: shared.clone(), udp, tasks, inbox: incoming }));
     shared.keeper.add(shared.clone());
     Ok(shared)
@@ -168,6 +171,7 @@ fn network(
         .caused_by(e)
     };
     label_port(settings, bound.local, &tasks);
+    own_ports::register(bound.local, &tasks);
     let finder = Arc::new(Finder::new(settings.seed_ports(), bound.family, bound.local.port()));
     let [udp_guard, tcp_guard] = bound.guards;
     let udp = Arc::new(Udp::new(bound.udp, udp_guard, map.clone(), seat).map_err(failed)?);

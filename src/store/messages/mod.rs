@@ -4,6 +4,7 @@
 //! | --- | --- |
 //! | `interest` | publishes this node's topics, and lists those of all members |
 //! | `sending` | validates a message, chooses its receivers and queues it |
+//! | `alone` | reports a publisher that has not found its cluster |
 //! | `broadcasts` | finds the listeners whose topic arrived after a broadcast |
 //! | `buffer` | holds outgoing messages for the engine, and bounds their memory |
 //! | `confirmation` | tells which messages have arrived, and who can still get them |
@@ -17,6 +18,7 @@
 //! buffer and the request tables take no other lock. A request's answers are locked before the send
 //! buffer.
 
+mod alone;
 mod broadcasts;
 pub(crate) mod buffer;
 mod confirmation;
@@ -28,10 +30,12 @@ pub mod requests;
 mod retry;
 pub mod sending;
 
+use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 
 use crate::collections::allocation::Headroom;
+use crate::config::settings::Settings;
 use crate::lock::Mutex;
 use crate::store::events::queue::Mailboxes;
 
@@ -49,12 +53,15 @@ pub(crate) struct Messages {
     /// The node is draining, so it accepts new messages only while a handler is busy.
     is_limited_to_handlers: AtomicBool,
     discarded: Mutex<drain::Discarded>,
+    /// A copy of the `require_peer` setting, so that a send takes no lock for it.
+    requires_peer: bool,
+    rejected_by: Mutex<Option<SocketAddr>>,
 }
 
 impl Messages {
-    pub(super) fn new(limit: usize, wake_engine: Box<dyn Fn() + Send + Sync>) -> Messages {
+    pub(super) fn new(settings: &Settings, wake_engine: Box<dyn Fn() + Send + Sync>) -> Messages {
         let (interest, requests, reception, counters, routing) = Default::default();
-        let buffer = buffer::SendBuffer::new(limit);
+        let buffer = buffer::SendBuffer::new(settings.max_message_buffer);
         let mailboxes = Arc::new(Mailboxes::new(wake_engine));
         let is_limited_to_handlers = AtomicBool::new(false);
         Messages {
@@ -69,6 +76,8 @@ impl Messages {
             mailboxes,
             is_limited_to_handlers,
             discarded: Mutex::default(),
+            requires_peer: settings.require_peer,
+            rejected_by: Mutex::default(),
         }
     }
 }

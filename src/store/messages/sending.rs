@@ -219,6 +219,7 @@ impl Store {
             // Threads of an exiting process get no error, but must not prolong its flush.
             return Ok(0);
         }
+        self.check_peer()?;
         if !is_request && matches!(message.to, To::All | To::Others) {
             self.messages.broadcasts.note_send(now, message.topic);
         }
@@ -227,6 +228,8 @@ impl Store {
         let count = routing.receivers.len();
         let present = count - routing.kept;
         if count == 0 && (is_request || message.to.member().is_some()) {
+            drop(routing);
+            self.warn_if_rejected(now);
             return Err(message.no_listener(is_request));
         }
         let envelope = message.envelope(prepare(&routing.receivers));
@@ -234,6 +237,9 @@ impl Store {
         let remote = routing.receivers.len();
         let must_wake = remote > 0 && self.messages.buffer.push(&routing.receivers, &envelope)?;
         drop(routing);
+        if count == 0 {
+            self.warn_if_rejected(now);
+        }
         // The engine keeps a request's deadline, even if this node is the only receiver.
         if must_wake || is_request {
             self.wake_engine();

@@ -215,6 +215,11 @@ export interface LiveSettings {
    * 0ms..24h.
    */
   registryTtl?: number | string | undefined;
+  /**
+   * Random string that all members share, which turns on encryption. Default: none. Allowed: at
+   * least 32 characters.
+   */
+  secret?: string | undefined;
 }
 
 /** The settings of a node. Durations are milliseconds, or strings such as "1.5s". */
@@ -316,6 +321,11 @@ export interface Settings extends LiveSettings {
    * its process has exited. Default: 0ms. Allowed: 0ms..24h.
    */
   messageGrace?: number | string | undefined;
+  /**
+   * Makes sends and requests fail with GOSSIP_ERR_NOT_READY while this node is the only member.
+   * Default: off. Allowed: on off.
+   */
+  requirePeer?: boolean | undefined;
 }
 
 /** Describes all settings of the loaded library. */

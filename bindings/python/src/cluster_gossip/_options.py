@@ -213,6 +213,12 @@ class Settings(TypedDict, total=False):
     #: How long messages are still queued for a listener that was declared dead without evidence
     #: that its process has exited. Default: 0ms. Allowed: 0ms..24h.
     message_grace: Optional[Union[timedelta, float, str]]
+    #: Random string that all members share, which turns on encryption. Default: none. Allowed: at
+    #: least 32 characters.
+    secret: Optional[str]
+    #: Makes sends and requests fail with GOSSIP_ERR_NOT_READY while this node is the only member.
+    #: Default: off. Allowed: on off.
+    require_peer: Optional[Union[bool, str]]
 
 
 class LiveSettings(TypedDict, total=False):
@@ -270,3 +276,4 @@ class LiveSettings(TypedDict, total=False):
     voter_timeout: Union[timedelta, float, str]
     max_message_buffer: Union[int, str]
     registry_ttl: Union[timedelta, float, str]
+    secret: str

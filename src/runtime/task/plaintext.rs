@@ -1,0 +1,33 @@
+//! Announces that a member accepts plaintext from the network.
+
+#![allow(clippy::disallowed_methods, reason = "waits until the node counts as long-running")]
+
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use crate::error::Status;
+use crate::model::event::Level;
+use crate::runtime::task::node_core::TARGET;
+use crate::store::Store;
+
+/// Longer than a script or a CLI command takes, because cron mails whatever a job prints.
+const DELAY: Duration = Duration::from_secs(10);
+
+/// Warns once. The bound address decides, because the advertised address restricts nobody.
+pub(super) async fn announce(store: Arc<Store>, bound: SocketAddr) {
+    // An observer admits no clients.
+    if bound.ip().to_canonical().is_loopback() || store.settings().observer {
+        return;
+    }
+    tokio::time::sleep(DELAY).await;
+    store.alerts.note_exposure();
+    if store.settings().needs_plaintext_notice() {
+        let text = format!(
+            "this node accepts plaintext at {bound}, so anyone who can reach that port can read \
+             and write the cluster's data. Set the same secret (CLUSTER_GOSSIP_SECRET) on all \
+             members, or set seal=off if you trust the network"
+        );
+        store.warn("plaintext", Level::Warn, Status::BadSetting, TARGET, &text);
+    }
+}

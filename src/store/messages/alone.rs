@@ -1,0 +1,59 @@
+//! Keeps a publisher that has not found its cluster from sending to nobody in silence.
+//!
+//! For example, the web worker A has a secret, and the cron job B lacks it. A rejects B, so B
+//! bootstraps a cluster of its own, in which a broadcast succeeds without a receiver.
+
+use std::net::SocketAddr;
+
+use crate::error::{Error, Result, Status};
+use crate::model::SealMode;
+use crate::store::Store;
+use crate::time::Time;
+
+impl Store {
+    /// Notes a process that has rejected this node during the search for a cluster.
+    pub(crate) fn note_rejection(&self, by: SocketAddr) {
+        if !self.is_synced() {
+            self.messages.rejected_by.lock().get_or_insert(by);
+        }
+    }
+
+    /// Fails with `NotReady` while `require_peer` forbids sending.
+    pub(crate) fn check_peer(&self) -> Result<()> {
+        let has_peer = || self.members.arrived() > 1 || self.members.has_any_in_grace();
+        if !self.messages.requires_peer || has_peer() {
+            return Ok(());
+        }
+        let rejected_by = *self.messages.rejected_by.lock();
+        let cause = match rejected_by {
+            Some(by) => self.explain_rejection(by),
+            None => "check that a member is running, and that this process has the same cluster \
+                     name, seeds and secret"
+                .to_owned(),
+        };
+        let text = format!("require_peer is on, and this node has found no other member: {cause}");
+        Err(Error::new(Status::NotReady, text))
+    }
+
+    /// Handles a message without receivers, and warns at most once.
+    pub(super) fn warn_if_rejected(&self, now: Time) {
+        let Some(by) = self.messages.rejected_by.lock().take() else { return };
+        // With listeners on other topics, the node has found its cluster.
+        if self.settings().backplane && self.listeners(now, None).is_empty() {
+            let cause = self.explain_rejection(by);
+            self.warn_of_unfinished_work("no_peer", format!("a message reached nobody: {cause}"));
+        }
+    }
+
+    fn explain_rejection(&self, by: SocketAddr) -> String {
+        let cause = if self.settings().seal == SealMode::Off {
+            "requires encryption, which is off in this process"
+        } else {
+            "has a different secret, keys or cluster name"
+        };
+        format!(
+            "the process at {by} has rejected this node, probably because it {cause}. Give both \
+             the same secret (CLUSTER_GOSSIP_SECRET), or the same keys and seal"
+        )
+    }
+}
