@@ -15,8 +15,6 @@ use std::process::ExitCode;
 
 use clap::parser::ValueSource;
 use clap::{CommandFactory, FromArgMatches};
-use cluster_gossip::{Config, new_key};
-use serde_json::json;
 
 use commands::{
     Cli, Command, agent, backup, change, check, journals, lead, leader, look, man, members,
@@ -44,7 +42,7 @@ fn main() -> ExitCode {
 }
 
 fn parse() -> Result<Cli, clap::Error> {
-    let matches = Cli::command().try_get_matches()?;
+    let matches = commands::help::grouped(Cli::command()).try_get_matches()?;
     let mut cli = Cli::from_arg_matches(&matches)?;
     cli.options.access.is_timeout_given =
         matches.value_source("timeout") == Some(ValueSource::CommandLine);
@@ -91,40 +89,15 @@ fn run(Cli { options, command }: &Cli) -> Outcome {
         Command::Unban(target) => change::ban(options, &mut out, target, None),
         Command::Retire(lost) => commands::retire::run(options, &mut out, lost),
         Command::Agent(agent) => agent::run(options, agent),
-        Command::Settings { name } => settings(&mut out, name.as_deref()),
-        Command::Keygen => {
-            let key = new_key()?;
-            out.result(&key, &json!({ "key": key }))
-        }
+        Command::Elections => leader::list(options, &mut out),
+        Command::Bans => commands::bans::list(options, &mut out),
+        Command::Settings(args) => commands::settings::run(options, &mut out, args),
+        Command::Keygen { from_secret } => commands::keygen::run(options, &mut out, *from_secret),
         Command::Completions { shell } => {
-            let mut script = Vec::new();
-            clap_complete::generate(*shell, &mut Cli::command(), "cluster-gossip", &mut script);
-            out.bytes(&script)
+            out.bytes(commands::completions::script(*shell, Cli::command()).as_bytes())
         }
         Command::Man => {
             out.bytes(man::render(&Cli::command()).map_err(Failure::output)?.as_bytes())
         }
     }
-}
-
-/// Prints all settings, or one of them.
-fn settings(out: &mut Output, name: Option<&str>) -> Outcome {
-    if let Some(name) = name {
-        // Names the most similar setting if there is none with this name.
-        Config::describe(name)?;
-    }
-    let defaults = Config::new();
-    let names = Config::names().filter(|row| name.is_none_or(|name| name == *row));
-    let mut rows = Vec::new();
-    for name in names {
-        rows.push([name.to_owned(), defaults.get(name)?, Config::describe(name)?.to_owned()]);
-    }
-    if out.is_json() {
-        let row = |row: &[String; 3]| json!({ "name": row[0], "default": row[1], "text": row[2] });
-        return out.json(&rows.iter().map(row).collect());
-    }
-    for [name, default, text] in rows {
-        out.line(&format!("{name}={default}\n    {}", output::wrap(&text, 76, "    ")))?;
-    }
-    Ok(())
 }

@@ -1,4 +1,4 @@
-//! `leader`: prints the leader of an election.
+//! `leader` and `elections`: print the leader of one election, or of all.
 
 use cluster_gossip::Election;
 use serde_json::Value;
@@ -7,7 +7,7 @@ use crate::failure::{Failure, Outcome};
 use crate::options::Options;
 use crate::output::Output;
 use crate::output::directory::Directory;
-use crate::output::elections::{candidates_text, leader_json, text};
+use crate::output::elections::{candidates_text, json, leader_json, rules_text, text};
 use crate::session::access::observer;
 
 /// Prints the leader under a name.
@@ -27,4 +27,28 @@ pub fn leader(options: &Options, out: &mut Output, name: &str) -> Outcome {
         out.json(&Value::Null)?;
     }
     Err(Failure::NotFound(format!("no leader for {name:?}: {why}")))
+}
+
+/// Lists the elections that have candidates.
+pub fn list(options: &Options, out: &mut Output) -> Outcome {
+    let node = observer(&options.access)?;
+    let elections = node.elections()?;
+    if out.is_json() {
+        out.json(&elections.iter().map(json).collect())?;
+    } else if !elections.is_empty() {
+        let directory = Directory::read(&node)?;
+        let row = |election: &Election| {
+            let leader = election.leader.as_ref();
+            [
+                election.name.clone(),
+                leader.map_or("(none)".into(), |leader| directory.label(leader.0.id())),
+                leader.map_or("-".into(), |leader| leader.1.to_string()),
+                election.candidates.len().to_string(),
+                rules_text(election),
+            ]
+        };
+        let rows: Vec<_> = elections.iter().map(row).collect();
+        out.table(["ELECTION", "LEADER", "TERM", "CANDIDATES", "OPTIONS"], &rows)?;
+    }
+    if elections.is_empty() { Err(Failure::NotFound("no elections found".into())) } else { Ok(()) }
 }

@@ -4,10 +4,14 @@
 
 pub mod agent;
 pub mod backup;
+pub mod bans;
 pub mod change;
 pub mod check;
 mod common;
+pub mod completions;
+pub mod help;
 pub mod journals;
+pub mod keygen;
 pub mod lead;
 pub mod leader;
 pub mod look;
@@ -17,6 +21,7 @@ pub mod messages;
 pub mod owners;
 pub mod retire;
 pub mod serve;
+pub mod settings;
 pub mod share;
 pub mod top;
 
@@ -40,10 +45,12 @@ use crate::options::Options;
 
 const AFTER_HELP: &str = "\
 Node settings are read from --config, then from environment variables such as
-CLUSTER_GOSSIP_SEEDS or CLUSTER_GOSSIP_KEYS_FILE, then from the options above.
+CLUSTER_GOSSIP_SEEDS or CLUSTER_GOSSIP_SECRET, then from the options above.
 Later sources override earlier ones. Only `agent` takes its identity (id, name,
 tags, zone, weight, port, advertise, state_file and shared_file) from the file
 or the environment, so other commands can safely reuse a service's settings.
+
+A shared value survives a restart of all members only if they have a shared_file.
 
 A TIME takes a unit, as in 500ms, 5s or 1h30m. A bare number means seconds.
 
@@ -91,6 +98,8 @@ pub enum Command {
         /// Name of the election.
         name: String,
     },
+    /// List elections, with their leaders and candidates.
+    Elections,
     /// Show members, leaders, entries and events in a live terminal display.
     Top,
     /// Serve a dashboard, metrics and a health check over HTTP.
@@ -109,15 +118,15 @@ pub enum Command {
     Describe,
     /// Print this observer's metrics in the Prometheus text format.
     Metrics,
-    /// Export the members' entries as protobuf or JSON. Shared values are not included.
+    /// Export the members' entries for debugging. This is not a backup.
     ///
-    /// The protobuf message is `cluster.gossip.GossipState`. A snapshot cannot be restored. To save
-    /// shared values, use `cluster-gossip backup`.
+    /// The protobuf message is `cluster.gossip.GossipState`. A snapshot has no shared values, and
+    /// cannot be restored. To save shared values, use `cluster-gossip backup`.
     Snapshot {
         /// Output file. Defaults to standard output.
         file: Option<PathBuf>,
     },
-    /// Join as a member and publish an entry until interrupted.
+    /// Publish a temporary entry, which disappears when this command exits.
     ///
     /// An entry exists only as long as the member that set it. Use `share` for a value that remains
     /// after the CLI exits.
@@ -179,6 +188,8 @@ pub enum Command {
     Ban(NewBan),
     /// Lift a member's ban.
     Unban(Target),
+    /// List the bans that are in force.
+    Bans,
     /// Count dead members as having left, because their hosts are gone.
     ///
     /// Elections stop waiting for them, and health checks stop reporting them. Unlike after a ban,
@@ -190,13 +201,14 @@ pub enum Command {
     /// The agent listens on port 4711 unless you set `bind`, and does not require --address. It
     /// logs events, reloads its settings on SIGHUP, and leaves the cluster on SIGTERM or SIGINT.
     Agent(Agent),
-    /// List node settings and their defaults.
-    Settings {
-        /// Show only this setting.
-        name: Option<String>,
+    /// List node settings and their defaults, or validate your own with --effective.
+    Settings(settings::Show),
+    /// Generate an encryption key, which can also serve as a secret.
+    Keygen {
+        /// Print the key that is derived from the `secret` setting, for key rotation.
+        #[arg(long)]
+        from_secret: bool,
     },
-    /// Generate an encryption key.
-    Keygen,
     /// Print a shell completion script.
     Completions {
         /// Shell to generate completions for.

@@ -12,7 +12,7 @@ use crate::options::Access;
 use crate::session::sources::{self, has_keys, is_option};
 
 /// The settings that make a service what it is, besides the port of `bind`.
-const IDENTITY: [&str; 8] =
+pub const IDENTITY: [&str; 8] =
     ["id", "name", "tags", "zone", "weight", "advertise", "state_file", "shared_file"];
 
 /// The tag of a member that joins for one command, such as `share`.

@@ -32,7 +32,7 @@ pub fn explain(node: &Node, found: Option<&str>, spare: Option<&str>) -> Result<
         }
         Some(_) if node.setting("seal")? == "require" => {
             "the member responds to plaintext packets but not to encrypted ones: it does not have \
-             these keys"
+             these keys or this secret"
                 .into()
         }
         Some(_) => format!(
@@ -44,7 +44,9 @@ pub fn explain(node: &Node, found: Option<&str>, spare: Option<&str>) -> Result<
         None => {
             let sealed = match has_keys {
                 true => format!("its keys or cluster name differ (using {name:?})"),
-                false => "its cluster is encrypted and needs --keys-file and --cluster".to_owned(),
+                false => "its cluster is encrypted and needs --keys-file and --cluster, or \
+                          CLUSTER_GOSSIP_SECRET and --cluster"
+                    .to_owned(),
             };
             let stranger = format!("the process there is not a member, or {sealed}");
             let silent =

@@ -14,6 +14,12 @@ fn read_file(access: &Access, mut config: Config) -> Outcome<Config> {
     if let Some(path) = &access.config {
         config.read_file(path)?;
     }
+    load(&mut config, access)?;
+    Ok(config)
+}
+
+/// Applies `--load`.
+pub fn load(config: &mut Config, access: &Access) -> Outcome {
     let section = access.section.as_deref().unwrap_or_default();
     match (&access.load, &access.format) {
         (Some(path), Some(format)) => config.load_as(path, section, format.parse()?)?,
@@ -21,7 +27,7 @@ fn read_file(access: &Access, mut config: Config) -> Outcome<Config> {
         (None, None) if access.section.is_none() => {}
         (None, _) => return Err(Failure::Usage("--section and --format need --load FILE".into())),
     }
-    Ok(config)
+    Ok(())
 }
 
 /// The settings of the file, and over them those of the variables.
@@ -43,6 +49,10 @@ pub fn read_leniently(access: &Access, skipped: &'static [&'static str]) -> Outc
         match Config::new().read_variables([(&name, &value)]) {
             Err(error) if error.kind() == ErrorKind::UnknownSetting => {
                 doubts.push(format!("ignored: {}", error.message()));
+            }
+            // Released commands ignored this variable, so a script may use it for something else.
+            Err(error) if name.eq_ignore_ascii_case("CLUSTER_GOSSIP_SECRET") => {
+                doubts.push(format!("ignored, so it encrypts nothing: {}", error.message()));
             }
             Err(_) if read_as_line(&mut config, &name, &value) => {}
             _ => variables.push((name, value)),
@@ -89,8 +99,14 @@ pub fn is_option(access: &Access, name: &str) -> bool {
     access.settings.iter().any(|text| text.split('=').next().map(str::trim) == Some(name))
 }
 
+pub fn has_secret(config: &Config) -> Outcome<bool> {
+    Ok(!config.get("secret")?.is_empty())
+}
+
 pub fn has_keys(config: &Config) -> Outcome<bool> {
-    Ok(!config.get("keys")?.is_empty() || !config.get("keys_file")?.is_empty())
+    Ok(has_secret(config)?
+        || !config.get("keys")?.is_empty()
+        || !config.get("keys_file")?.is_empty())
 }
 
 /// Whether a member must be asked for the name of the cluster. A sealed cluster does not answer

@@ -8,7 +8,7 @@ use crate::failure::{Failure, Outcome};
 use crate::options::Access;
 use crate::output::note;
 use crate::session::access::missing_name;
-use crate::session::sources::{self, has_keys, is_option};
+use crate::session::sources::{self, has_keys, has_secret, is_option};
 
 /// Every address, and the port that a seed without a port means.
 const BIND: &str = ":4711";
@@ -29,7 +29,7 @@ fn given(access: &Access) -> Outcome<Config> {
     if access.keys_file.is_some() && config.get("seal")? == "off" && !is_option(access, "seal") {
         config.set("seal", "require")?;
     }
-    if has_keys(&config)? && !config.is_given("seal") {
+    if has_keys(&config)? && !has_secret(&config)? && !config.is_given("seal") {
         config = config.follow_seal();
     }
     Ok(config)

@@ -76,10 +76,24 @@ pub fn restore(options: &Options, out: &mut Output, args: &Restore) -> Outcome {
     let selection = Selection::new(backup, &prefix, args.resume_ttl);
     let changes = plan(&node, &selection.values, args.prune.then_some(&prefix))
         .inspect_err(|_| drop(node.leave(None)))?;
+    warn_if_all_pruned(&selection, &changes, &prefix);
     if !args.dry_run {
         apply(&node, &witness, &changes, args.saving, options.access.timeout)?;
     }
     report(out, &selection, &changes, args.dry_run)
+}
+
+/// Warns if no existing key is in the backup, which suggests an empty or unrelated file.
+fn warn_if_all_pruned(selection: &Selection, changes: &[Change], prefix: &str) {
+    let deleted = changes.iter().filter(|change| change.record.is_none()).count();
+    let created = changes.iter().filter(|change| !change.exists).count();
+    if deleted > 0 && created == selection.values.len() {
+        let scope = if prefix.is_empty() { String::new() } else { format!(" under {prefix:?}") };
+        note(&format!(
+            "warning: --prune deletes every existing shared value{scope} ({deleted} in all), \
+             because the backup has none of their keys. Check that this is the right file"
+        ));
+    }
 }
 
 /// The prefix of the keys that both the backup and the option select.

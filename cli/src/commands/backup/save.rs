@@ -7,14 +7,14 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use clap::Args;
-use cluster_gossip::{Entry, Node};
+use cluster_gossip::{Entry, Node, rename_file, sync_file};
 use serde_json::json;
 
 use super::format::{Backup, Record};
 use crate::commands::common::input::is_standard_stream;
 use crate::failure::{Failure, Outcome};
 use crate::options::{Access, Options};
-use crate::output::{Output, count_of};
+use crate::output::{Output, count_of, note};
 use crate::session::access::{transient_member, witness};
 
 /// The arguments of `backup`.
@@ -45,29 +45,64 @@ pub fn save(options: &Options, out: &mut Output, args: &Save) -> Outcome {
         return out.bytes(backup.render().as_bytes());
     };
     let (name, count) = (path.display().to_string(), backup.values.len() as u64);
-    if !has_written_values(&backup)
-        && read_previous(path).is_some_and(|old| has_written_values(&old))
-    {
+    let previous = read_previous(path);
+    let had_values = previous.as_ref().is_some_and(|old| written_values(old).next().is_some());
+    if had_values && written_values(&backup).next().is_none() {
         return Err(Failure::Other(format!(
             "{name} was not replaced, because it has shared values and the cluster has none except \
              defaults\nIf the cluster has lost them, restore this file. Otherwise delete it, or \
              choose another name."
         )));
     }
+    let kept = match previous {
+        Some(old) => keep_if_mostly_lost(path, &old, &backup)?,
+        None => None,
+    };
     replace(path, backup.render().as_bytes())
         .map_err(|e| Failure::Other(format!("cannot write {name}: {e}")))?;
     let text = format!("saved {} to {name}", count_of(count, "shared value"));
-    out.result(&text, &json!({ "file": name, "values": count }))
+    let mut json = json!({ "file": name, "values": count });
+    if let Some(kept) = kept {
+        json["kept"] = kept.display().to_string().into();
+    }
+    out.result(&text, &json)
 }
 
-/// Whether a restore would write a value other than a default.
+/// Copies the previous backup if the new backup lacks most of its values, and returns the copy.
+///
+/// It compares keys instead of sizes, because new keys must not hide a loss. The copy's name has
+/// the backup's time, so that a second loss does not overwrite it.
+fn keep_if_mostly_lost(path: &Path, old: &Backup, new: &Backup) -> Outcome<Option<PathBuf>> {
+    let is_lost = |key: &&String| new.values.get(*key).is_none_or(|record| record.is_default);
+    let total = written_values(old).count();
+    let lost = written_values(old).filter(is_lost).count();
+    if lost * 2 <= total {
+        return Ok(None);
+    }
+    let time = humantime::format_rfc3339_millis(old.created).to_string().replace(['-', ':'], "");
+    let mut copy = path.to_owned();
+    copy.as_mut_os_string().push(format!(".{time}"));
+    let loss = format!("the new backup lacks {lost} of the {total} values in {}", path.display());
+    let name = copy.display();
+    fs::read(path).and_then(|content| replace(&copy, &content)).map_err(|error| {
+        Failure::Other(format!("{loss}, which was not replaced: cannot write {name}: {error}"))
+    })?;
+    note(&format!(
+        "warning: {loss}, so the previous backup is kept as {name}\nIf the cluster has lost these \
+         values, restore that file. Otherwise delete it."
+    ));
+    Ok(Some(copy))
+}
+
+/// The keys for which a restore would write a value other than a default.
 ///
 /// Defaults do not count, because applications write them again after the cluster has lost its
 /// values. A scheduled backup must not then overwrite the only remaining copy.
-fn has_written_values(backup: &Backup) -> bool {
+fn written_values(backup: &Backup) -> impl Iterator<Item = &String> {
     let elapsed = backup.created.elapsed().unwrap_or_default();
-    let is_current = |record: &&Record| record.ttl.is_none_or(|ttl| ttl > elapsed);
-    backup.values.values().filter(is_current).any(|record| !record.is_default)
+    let is_written =
+        move |record: &Record| !record.is_default && record.ttl.is_none_or(|ttl| ttl > elapsed);
+    backup.values.keys().filter(move |key| is_written(&backup.values[*key]))
 }
 
 /// The backup at `path`, if there is one. Reading a pipe or a device could block.
@@ -112,10 +147,10 @@ fn replace(path: &Path, content: &[u8]) -> io::Result<()> {
     existing
         .map_or(Ok(()), |existing| file.set_permissions(existing.permissions()))
         .and_then(|()| file.write_all(content))
-        .and_then(|()| file.sync_all())
-        .and_then(|()| fs::rename(&temporary, &path))
+        .and_then(|()| sync_file(&file))
+        .and_then(|()| rename_file(temporary.as_ref(), &path))
         .inspect_err(|_| drop(fs::remove_file(&temporary)))?;
     // Not every platform or file system can sync a directory.
-    let _ = path.parent().map(|directory| File::open(directory)?.sync_all());
+    let _ = path.parent().map(|directory| sync_file(&File::open(directory)?));
     Ok(())
 }
