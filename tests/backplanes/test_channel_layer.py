@@ -248,13 +248,17 @@ def test_invalid_options_are_explained(options: dict[str, Any], text: str) -> No
 
 def test_python_examples_of_the_guide_run() -> None:
     guide = (ROOT / "docs/backplanes.md").read_text("utf-8")
-    names: dict[str, Any] = {}
-    for code in re.findall(r"^```python\n(.*?)^```", guide, re.MULTILINE | re.DOTALL):
-        exec(code, names)  # noqa: S102
+    names: dict[str, Any] = {"SECRET_KEY": "s" * 32}
+    *servers, job = re.findall(r"^```python\n(.*?)^```", guide, re.MULTILINE | re.DOTALL)
+    exec("".join(servers), names)  # noqa: S102
     config = names["CHANNEL_LAYERS"]["default"]
     layer = import_string(config["BACKEND"])(**config["CONFIG"])
     with layer.get_node() as node:
         assert names["sio"].manager.get_node() is node
+        assert node.setting("seal") == "require"
+        exec(job, names)  # noqa: S102
+        names["emitter"].get_node().leave()
+        names["emitter"].get_node().close()
 
 
 @pytest.mark.parametrize("script", ["channel_layers.py", "ordered_channels.py"])

@@ -17,7 +17,8 @@ from harness import Service
 from support.waiting import until
 
 GUIDE = (ROOT / "docs/backplanes.md").read_text("utf-8")
-RECIPES = dict(re.findall(r"^```\w+ name=(\S+)\n(.*?)^```", GUIDE, re.MULTILINE | re.DOTALL))
+PAGES = GUIDE + (ROOT / "docs/reference/backplanes.md").read_text("utf-8")
+RECIPES = dict(re.findall(r"^```\w+ name=(\S+)\n(.*?)^```", PAGES, re.MULTILINE | re.DOTALL))
 
 SERVE = """
 import socket, uvicorn
@@ -218,9 +219,13 @@ def test_flush_opens_no_node_and_reports_a_paused_receiver(tmp_path, caplog):
 
 
 @pytest.mark.parametrize("end", ["process.kill(process.pid, 'SIGKILL')", "await emitter.close()"])
-def test_node_emitter_flushes_and_closes(tmp_path, end):
+def test_node_emitter_flushes_and_closes(tmp_path, monkeypatch, end):
+    secret = "s" * 32
+    monkeypatch.setenv("SECRET_KEY", secret)
     (imports, emitter) = re.findall(r"^```js\n(.*?)^```", GUIDE, re.MULTILINE | re.DOTALL)
-    program = "\n".join([*re.findall(r"^import .*", imports, re.MULTILINE), emitter])
+    program = "\n".join(
+        [*re.findall(r"^(?:import|const settings) .*", imports, re.MULTILINE), emitter]
+    )
     program += RECIPES["node-flush"] + end
     (tmp_path / "node_modules").mkdir()
     (tmp_path / "node_modules/cluster-gossip").symlink_to(ROOT)
@@ -228,7 +233,7 @@ def test_node_emitter_flushes_and_closes(tmp_path, end):
     (tmp_path / "emit.mjs").write_text(program)
     with Service(ADAPTERS["node-socketio"], tmp_path) as service:
         service.cluster = "chat"
-        client = service.connect(*service.start(1))
+        client = service.connect(service.run("serve", secret=secret))
         client.call("join", "lobby")
         service.adapter = Adapter([*NODE, tmp_path / "emit.mjs"], SocketIOClient, "")
         assert service.run().process.wait(TIMEOUT) == (-signal.SIGKILL if "KILL" in end else 0)

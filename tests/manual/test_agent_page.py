@@ -123,7 +123,7 @@ def test_blocks_of_the_page_work(host: Host) -> None:
     assert host.run(blocks.pop("request")).endswith(" yes\nsent to 1 member\nHELLO")
     assert blocks == {}
 
-    blocks = blocks_of("docs/backup.md")
+    blocks = blocks_of("docs/backup.md") | blocks_of("docs/reference/cli.md")
     assert host.run(blocks["backup"]).endswith(" 2 unchanged\n")
     (host.folder / "example.json").write_text(blocks["file"])
     restored = host.run("cluster-gossip -a 127.0.0.1 restore example.json --resume-ttl")

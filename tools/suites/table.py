@@ -102,6 +102,7 @@ def suites(everything: bool) -> list[Step]:
             " tests/manual/test_shown_examples.py tests/deployments/test_recipes.py",
             "build-hosts build-rust",
         ),
+        python("cli-usage", "cli/tests/test_usage.py", "setup build build-rust"),
         python("demo", "tests/manual/test_demo.py", holds="release"),
         python("packaging", "tests/repo/installing.py", "setup"),
         python("exports", "tests/repo/exports.py", "setup build"),
@@ -157,6 +158,7 @@ def suites(everything: bool) -> list[Step]:
             pytest,
         ),
         python("lead", "cli/tests/test_lead.py", "setup build-cli"),
+        python("keyless", "tests/deployments/test_keyless.py", "setup build build-rust"),
         python("servers", "tests/deployments/test_servers.py", "setup build"),
         Step(
             "backplanes",

@@ -1,0 +1,32 @@
+"""Every adapter with a secret, and jobs that lack it."""
+
+from __future__ import annotations
+
+from clients import TIMEOUT
+from harness import Service
+
+SECRET = "django-insecure-x$HOME#(a)%AB_C%=$Q1*^@!0123456789"
+
+
+def test_job_without_the_secret_delivers_nothing_and_says_why(service: Service) -> None:
+    client = service.connect(service.run("serve", secret=SECRET))
+
+    careless = service.run("publish", "all", "3")
+    assert careless.process.wait(TIMEOUT) == 0
+    assert "probably because it requires encryption" in careless.log()
+
+    strict = service.run("publish", "all", "3", secret=SECRET.upper(), require_peer="on")
+    assert strict.process.wait(TIMEOUT) != 0
+    assert "has a different secret" in strict.log()
+
+    service.publish("all", 1, secret=SECRET, require_peer="on")
+    assert client.take() == ["0"]
+    client.call("say", "all", "end")
+    assert client.take() == ["end"]
+
+
+def test_job_beside_another_application_does_not_warn(service: Service) -> None:
+    service.connect(service.run("serve", cluster="other", secret=SECRET))
+    job = service.run("publish", "all", "1")
+    assert job.process.wait(TIMEOUT) == 0
+    assert "reached nobody" not in job.log()

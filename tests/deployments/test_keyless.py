@@ -1,0 +1,189 @@
+"""A client without the key, against every CLI command that opens a port and against each recipe.
+
+Everything runs in a network namespace that has only a loopback interface. The adapters have the
+same test in tests/backplanes/test_encryption.py.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+import socket
+import subprocess
+import time
+from collections.abc import Iterator
+from contextlib import ExitStack, closing
+from pathlib import Path
+
+import pytest
+from support.checkout import ROOT
+from support.cli import CLI, run, subcommands
+from support.namespaces import isolate
+from support.waiting import LIMIT_SECONDS, until
+
+# support.checkout puts the binding on the path.
+# isort: split
+from cluster_gossip import Kind, Node, new_key
+
+pytestmark = pytest.mark.slow
+
+SECRET = "django-insecure-x$HOME#(a)%AB_C%=$Q1*^@!0123456789"
+TARGET = "127.0.0.1:4711"
+OFFLINE = {"settings", "keygen", "completions", "man"}
+# A new subcommand is tested automatically, and fails until it has its required arguments here.
+ARGUMENTS = {
+    "append": "log --file - --lines",
+    "ban": "nobody --exact-id",
+    "journal": "log --follow",
+    "lead": "job -- cat",
+    "leader": "job",
+    "listen": "jobs",
+    "owners": "key",
+    "request": "jobs text",
+    "restore": str(ROOT / "tests/golden/backup-1.json"),
+    "retire": "nobody --exact-id",
+    "send": "jobs --file - --lines",
+    "set": "key text",
+    "share": "key text",
+    "unban": "nobody --exact-id",
+    "unshare": "flag",
+}
+
+
+@pytest.fixture(scope="module", autouse=True)
+def private_network() -> None:
+    isolate()
+
+
+@pytest.fixture
+def stack() -> Iterator[ExitStack]:
+    with ExitStack() as opened:
+        yield opened
+
+
+def start(stack: ExitStack, *arguments: str, **variables: str) -> subprocess.Popen[bytes]:
+    """Starts a command on a terminal, which `top` needs."""
+    terminal = os.openpty()
+    for descriptor in terminal:
+        stack.callback(os.close, descriptor)
+    environment = {**os.environ, **variables}
+    process = subprocess.Popen(
+        [CLI, *arguments], env=environment, stdin=terminal[1], stdout=terminal[1]
+    )
+    stack.enter_context(process)
+    stack.callback(process.kill)
+    return process
+
+
+def keyless_client(stack: ExitStack, address: str) -> Node:
+    """A node that retries so often that it also meets a command that exits at once."""
+    retries = {"join_retry": "10ms", "join_retry_max": "10ms"}
+    node = Node(cluster="shop", bind="127.0.0.1:0", seeds=address, **retries)
+    return stack.enter_context(closing(node))
+
+
+def is_admitted(client: Node) -> bool:
+    return len(client.members(departed=True)) > 1
+
+
+def assert_refused(client: Node, address: str) -> None:
+    run("-a", address, "-c", "shop", "--timeout=1", "members", status=3)
+    assert not is_admitted(client)
+
+
+@pytest.mark.parametrize("credential", ["secret", "keys_file"])
+@pytest.mark.parametrize("command", sorted(set(subcommands()) - OFFLINE))
+def test_command_refuses_a_keyless_client_before_and_after_it_joins(
+    stack: ExitStack, tmp_path: Path, command: str, credential: str
+) -> None:
+    (tmp_path / "keys").write_text(new_key())
+    value = SECRET if credential == "secret" else str(tmp_path / "keys")
+    with socket.socket(type=socket.SOCK_DGRAM) as silent_seed:
+        silent_seed.bind(("127.0.0.1", 4700))
+        silent_seed.settimeout(LIMIT_SECONDS)
+        line = f"-a127.0.0.1:4700 -cshop --timeout=60 -obind={TARGET} -ojoin_retry_max=50ms"
+        line += f" {command} {ARGUMENTS.get(command, '')}"
+        process = start(stack, *line.split(), **{f"CLUSTER_GOSSIP_{credential.upper()}": value})
+        # Some commands first open an observer on another port.
+        first = f"127.0.0.1:{silent_seed.recvfrom(2048)[1][1]}"
+        client = keyless_client(stack, f"{first},{TARGET}")
+        assert_refused(client, first)
+    service = Node(cluster="shop", bind="127.0.0.1:4700", seal="require", **{credential: value})
+    stack.enter_context(closing(service)).share("flag", "text")
+
+    def has_connected() -> bool:
+        has_peer = is_admitted(service) or service.metrics()["observers"] > 0
+        return has_peer or process.poll() in (0, 1)
+
+    until("the command has connected", has_connected)
+    assert_refused(client, TARGET)
+
+
+@pytest.mark.parametrize("line", ["agent", "lead job -- cat"])
+@pytest.mark.parametrize("seal", ["", "-oseal=accept"])
+def test_first_member_with_a_secret_is_closed_unless_seal_opens_it(
+    stack: ExitStack, line: str, seal: str
+) -> None:
+    words = f"-a{TARGET} -cshop -obind={TARGET} {seal} {line}".split()
+    start(stack, *words, CLUSTER_GOSSIP_SECRET=SECRET)
+    client = keyless_client(stack, TARGET)
+    run("-a", TARGET, "-cshop", "members", CLUSTER_GOSSIP_SECRET=SECRET)
+    if seal:
+        until("the client is admitted", lambda: is_admitted(client))
+    else:
+        assert_refused(client, TARGET)
+
+
+def recipes() -> dict[str, str]:
+    """The deployment files, and the manual's code blocks that join a member to another host."""
+    files = (ROOT / "examples/deploy").rglob("*")
+    found = {path.name: path.read_text() for path in files if path.suffix in (".yaml", ".service")}
+    pages = ["README.md", "docs/*.md", "docs/reference/deployment.md", "examples/*/README.md"]
+    pages += ["bindings/*/*.md", "bindings/*/*/README.md"]
+    for page in sorted(path for pattern in pages for path in ROOT.glob(pattern)):
+        text = page.read_text(encoding="utf-8")
+        for block in re.finditer(r"(?m)^```(?s:.*?)^```|(^    .*\n)+", text):
+            line = text.count("\n", 0, block.start()) + 1
+            # An excerpt of a deployment file may omit its encryption.
+            if " from=" not in block[0].partition("\n")[0]:
+                found[f"{page.relative_to(ROOT)}:{line}"] = block[0]
+    hosts = r"(db1|web1|h1|host1|shop|lan\+|10\.)"
+    joins = rf"(?i)(?<!-)(seeds|registry)(, value| = new)?\W+{hosts}|-a {hosts}.* (lead|agent)\b"
+    return {name: text for name, text in found.items() if re.search(joins, text)}
+
+
+RECIPES = recipes()
+
+
+@pytest.mark.parametrize("name", RECIPES)
+def test_encryption_settings_of_a_recipe_refuse_a_keyless_client(
+    stack: ExitStack, tmp_path: Path, name: str
+) -> None:
+    """Recipes are in many languages, so only their encryption settings are applied to a node."""
+    (tmp_path / "keys").write_text(new_key())
+    text = re.sub(r"(?m)(^|\s)(#|//) .*", "", RECIPES[name].lower())
+    settings = {}
+    if re.search(r'secret"? ?[=:] ?[^ {]', text):
+        settings["secret"] = SECRET
+    if re.search(r"keys[-_]?file", text):
+        settings["keys_file"] = str(tmp_path / "keys")
+    if seal := re.search(r"seal(?:, value)?\W+(off|accept|require)", text):
+        settings["seal"] = seal[1]
+    stack.enter_context(closing(Node(cluster="shop", bind=TARGET, **settings)))
+    assert_refused(keyless_client(stack, TARGET), TARGET)
+
+
+def test_plaintext_on_a_network_is_announced_once_unless_it_is_chosen(stack: ExitStack) -> None:
+    quiet = [Node(bind="127.0.0.1:0"), Node(seal="off"), Node(secret=SECRET)]
+    exposed = Node()
+    nodes = [stack.enter_context(node) for node in (*quiet, exposed)]
+    warnings: list[str] = []
+    for node in nodes:
+        node.on_change(lambda warning: warnings.append(warning.key), kinds=Kind.WARNING)
+    until("the notice is published", lambda: exposed.get("cluster:warnings"))
+    time.sleep(2)  # Lets a wrong or repeated warning appear.
+    assert warnings == ["plaintext"]
+    assert not any(node.get("cluster:warnings") for node in quiet)
+    assert "plaintext" not in run("-a", exposed.address, "check").stdout
+    exposed.reconfigure(seal="off")
+    until("the notice is withdrawn", lambda: not exposed.get("cluster:warnings"))
