@@ -316,13 +316,18 @@ def test_two_hosts_meet_with_the_same_settings(desk):
     page = desk.open("docs/start.md")
     hosts = {"alice": "127.0.0.2", "bob": "127.0.0.3"}
     call = page.blocks["hosts"].strip().replace("db1", hosts["alice"]).replace("db2", hosts["bob"])
+    generate = page.blocks["secret"] + "printenv CLUSTER_GOSSIP_SECRET"
+    desk.env["CLUSTER_GOSSIP_SECRET"] = run(f"sh -ec {shlex.quote(generate)}").strip()
     for name, host in hosts.items():
         here = call.replace('bind=":', f'bind="{host}:')
         code, count = re.subn(r"Node\(.*?\)", here, page.blocks["hello.py"])
         assert count == 1 and here != call
         (desk.folder / "hello.py").write_text(code)
         desk.begin(page, name)
-    desk.start(f"venv/bin/cluster-gossip -a {hosts['alice']}:{desk.port} check").ends()
+    cli = f"venv/bin/cluster-gossip -a {hosts['alice']}:{desk.port}"
+    desk.start(f"{cli} check").ends()
+    del desk.env["CLUSTER_GOSSIP_SECRET"]
+    assert desk.start(f"{cli} --timeout 2s get greeting").process.wait(LIMIT_SECONDS) == 3
 
 
 def test_settings_come_from_file_and_variables(desk):
