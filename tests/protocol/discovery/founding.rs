@@ -222,6 +222,19 @@ fn node_does_not_found_beside_a_seed_with_another_key() {
     assert!(world.run_until(80 * SECOND, SECOND, |w| is_ready(w, 1)));
 }
 
+#[test]
+fn rejected_packet_from_a_stopped_seed_only_restarts_the_timeout() {
+    for stop in [World::kill, World::lose_host] {
+        let mut world = first_pod(1, 10 * SECOND);
+        world.run(SECOND);
+        world.base.keys = KeyRing::parse(key(1)).expect("a key");
+        let sender = start_with(&mut world, &["pods:4000"]);
+        world.run(100 * MS);
+        stop(&mut world, sender);
+        assert!(world.run_until(13 * SECOND, 100 * MS, |w| is_ready(w, 0)));
+    }
+}
+
 /// Debian lists the name of a host at 127.0.1.1, and the host sends there from 127.0.0.1.
 #[test]
 fn node_knows_its_packet_from_another_address() {

@@ -110,6 +110,12 @@ impl AddressTable {
         self.rows.iter().filter(|(_, row)| row.response.is_some()).map(|(address, _)| *address)
     }
 
+    /// Whether the response at an address is only a packet that this node has rejected.
+    pub(super) fn is_unverified(&self, address: SocketAddr) -> bool {
+        let response = self.rows.get(&address).and_then(|row| row.response);
+        response.is_some_and(|last| last.sender == LifeId::NONE)
+    }
+
     pub(super) fn is_udp_closed(&self, address: SocketAddr) -> bool {
         self.rows.get(&address).is_some_and(|row| row.is_udp_closed)
     }
@@ -165,6 +171,12 @@ impl AddressTable {
         if found == State::Refused && is_local(cx, to) {
             row.response = None;
         }
+        // A node with other keys would accept the connection, so the packet was late or damaged.
+        if matches!(found, State::Refused | State::Silent)
+            && let Some(last) = row.response.as_mut().filter(|last| last.sender == LifeId::NONE)
+        {
+            last.until = cx.now;
+        }
     }
 
     /// Records a response over UDP, which counts until `until`.
@@ -203,6 +215,10 @@ impl AddressTable {
             row.is_probed = true;
         }
         self.open.retain(|_, timeout| *timeout > now);
+    }
+
+    pub(super) fn forget(&mut self, address: SocketAddr) {
+        self.rows.remove(&address);
     }
 
     /// Forgets the other addresses, unless they are responding.

@@ -121,7 +121,9 @@ impl Bootstrap {
         // These waits end with the process at the address.
         match *reason {
             Reason::PausedWorker(at) | Reason::TcpOnly(at) => _ = self.table.probe(cx, at),
-            Reason::Responding(at) if is_local(cx, at) => _ = self.table.probe(cx, at),
+            Reason::Responding(at) if is_local(cx, at) || self.table.is_unverified(at) => {
+                self.table.probe(cx, at);
+            }
             _ => {}
         }
         let deadlines = [*until, seeds_from, self.search_end].into_iter().filter(|at| *at > cx.now);
@@ -219,6 +221,13 @@ impl Bootstrap {
     pub(super) fn on_response(&mut self, cx: &Context, from: Target, interval: Duration) {
         if !cx.members.get(from.nonce).is_some_and(|member| member.is_present()) {
             self.table.on_response(cx.now, from, cx.now + interval * 2);
+        }
+    }
+
+    /// Notes that this node's own packets come from an address, including any that it rejected.
+    pub(super) fn on_own_packet(&mut self, from: SocketAddr) {
+        if self.table.is_unverified(from) {
+            self.table.forget(from);
         }
     }
 

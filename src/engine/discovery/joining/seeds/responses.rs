@@ -22,6 +22,7 @@ impl Seeds {
         to: Option<SocketAddr>,
     ) {
         let advertised = cx.members.local().claim.address;
+        self.bootstrap.on_own_packet(from);
         let mut is_new = false;
         for seed in &mut self.list {
             // A cloud VM whose seed is its own public address learns that only this way.
@@ -87,6 +88,7 @@ impl Seeds {
     pub(crate) fn on_rejected(&mut self, cx: &mut Context, from: SocketAddr, why: Reject) {
         if matches!(why, Reject::Key(_) | Reject::Forged | Reject::Sealed | Reject::Plain)
             && is_searching(cx)
+            && from != cx.members.local().claim.address
             && self.at(from).any(|seed| !seed.leads_back(from))
         {
             let from = Target { address: from, nonce: LifeId::NONE };
