@@ -19,6 +19,8 @@ pub(crate) struct Findings {
     pub incomplete_until: Option<Time>,
     /// The registry has listed this node, and no longer does.
     pub is_dropped: bool,
+    /// It has listed this node for so long since the last drop that no cache still omits it.
+    pub is_listed_everywhere: bool,
     /// How often the registry has dropped this node, or may have done so during a pause.
     pub drops: u64,
     /// When the others would expect this node to know of a drop. It passes only in a process pause.

@@ -190,6 +190,7 @@ fn voters_frame() -> impl Strategy<Value = Frame<'static>> {
                     terminated: !term,
                     expired: term,
                     identities,
+                    is_sponsor: term & 1 == 1,
                 }))
             }
         }
@@ -206,6 +207,7 @@ fn duplicate_voter_is_malformed() {
         terminated: 0,
         expired: 0,
         identities: Vec::new(),
+        is_sponsor: false,
     };
     assert!(Frame::decode(kind::VOTERS, &Frame::Voters(Box::new(update)).encode()).is_err());
 }

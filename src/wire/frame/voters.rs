@@ -41,6 +41,8 @@ pub struct VotersUpdate {
     pub expired: u64,
     /// Who some of the other voters are.
     pub identities: Vec<VoterIdentity>,
+    /// The sender is a serving voter that its registry does not keep out of the election.
+    pub is_sponsor: bool,
 }
 
 /// Body of `DELEGATIONS`.
@@ -136,6 +138,7 @@ impl VotersUpdate {
             identities: (0..r.count(2 * VOTERS_MAX)?)
                 .map(|_| VoterIdentity::read(r))
                 .collect::<Decoded<_>>()?,
+            is_sponsor: !r.is_empty() && r.u8()? == 1,
         })
     }
 
@@ -151,6 +154,7 @@ impl VotersUpdate {
             out.put_text(id.as_str());
             out.put_address(*address);
         }
+        out.extend(self.is_sponsor.then_some(1));
     }
 }
 

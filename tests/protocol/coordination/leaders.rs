@@ -190,6 +190,42 @@ fn without_a_quorum_the_incumbent_outlasts_an_isolated_follower_in_a_higher_term
     }
 }
 
+/// The cut ends just as the follower declares the leader dead, and the leader is slow to refute
+/// that. A follower then claims a term while it sees the other follower, but not the leader.
+#[test]
+fn without_a_quorum_the_incumbent_outlasts_a_claim_during_the_healing() {
+    for (seed, head_start) in seeds(12).into_iter().zip([10, 100, 300].into_iter().cycle()) {
+        let partitioned = || {
+            let (mut world, leader) = elected(seed, 3, options(0).lease(3 * SECOND));
+            world.partition(&[(leader + 1) % 3]);
+            (world, leader)
+        };
+        let (mut rehearsal, leader) = partitioned();
+        let until_claim = succession(seed, &mut rehearsal, leader);
+        let (mut world, _) = partitioned();
+        world.run(until_claim - head_start * MS);
+        world.pause(leader, (head_start + 200) * MS);
+        world.heal();
+        world.run(10 * SECOND);
+        assert_eq!(the_leader(seed, &world), leader, "seed {seed}");
+    }
+}
+
+#[test]
+fn candidate_that_never_becomes_synced_reports_the_missing_leader() {
+    let mut world = at_rest(0, Network::default(), 1);
+    world.lose_host(0);
+    let node = world.start("new", &[0], |_| ());
+    let warnings = listen(&world, node, kind::WARNING);
+    world.stand(node, NAME, options(2)).unwrap();
+    world.run(world.base.bootstrap_timeout);
+    assert_eq!(world.nodes[node].metric("elections_without_leader"), 0);
+    world.run(10 * SECOND);
+    assert_eq!(world.nodes[node].metric("elections_without_leader"), 1);
+    let mut texts = taken(&world, &warnings).into_iter().filter_map(|event| event.text);
+    assert!(texts.any(|text| text.contains("cannot lead: it is not synced")));
+}
+
 /// The incumbent starts a higher term when the partition heals. Even if its writes arrive one by
 /// one, nobody may find the election vacant in between.
 #[test]

@@ -201,6 +201,62 @@ fn dropped_leader_stays_out_until_it_is_listed_and_back_in_touch() {
     }
 }
 
+/// Drops a node until it has noticed that, and lists it again.
+fn omit_briefly(world: &mut World, node: usize) {
+    omit(world, node);
+    world.run(world.registry.ttl + SECOND);
+    list_again(world, node);
+}
+
+#[test]
+fn unlisted_or_paused_voter_resumes_while_a_listed_host_is_silent() {
+    let absences: [fn(&mut World); 2] =
+        [|world| omit_briefly(world, 0), |world| world.pause(0, LONG / 2)];
+    for (seed, absence) in seeds(4).into_iter().zip(absences.into_iter().cycle()) {
+        let mut world = deployment(seed, 3);
+        world.registry.removal_delay = 100 * LONG;
+        for node in 0..3 {
+            world.stand(node, "fixed", options().quorum(2)).unwrap();
+        }
+        world.lose_host(2);
+        world.run(10 * SECOND);
+        absence(&mut world);
+        world.run(LONG);
+        the_leader(seed, &world);
+        assert_eq!(world.leaders("fixed").len(), 1);
+    }
+}
+
+#[test]
+fn dropped_voters_do_not_sponsor_each_other() {
+    for seed in seeds(2) {
+        let mut world = deployment(seed, 3);
+        [0, 1].into_iter().for_each(|node| omit(&mut world, node));
+        world.partition(&[2]);
+        world.run(LONG);
+        [0, 1].into_iter().for_each(|node| list_again(&mut world, node));
+        world.run(LONG);
+        assert_eq!(the_leader(seed, &world), 2);
+    }
+}
+
+#[test]
+fn firewall_that_forges_resets_gives_no_second_leader_without_tcp_probes() {
+    for seed in seeds(2) {
+        let mut world = World::new(seed, Network::default());
+        world.base.tcp_probes = false;
+        (0..3).for_each(|_| _ = start(&mut world));
+        world.run(LONG);
+        world.cuts.rejects = true;
+        world.partition(&[2]);
+        world.cuts.put(3, 2);
+        start(&mut world);
+        world.run(LONG);
+        assert!(world.nodes[3].store.is_synced());
+        assert!(the_leader(seed, &world) < 2);
+    }
+}
+
 #[test]
 fn dropped_voter_grants_nothing() {
     for seed in seeds(2) {

@@ -78,7 +78,7 @@ impl Election {
         let is_recent = self.former.is_some_and(|f| now < f.ended_at + f.options.lease);
         // An hourly job that has failed for lack of voters must still raise the alert.
         let misses_voters = self.voter.peers.unreachable(self.voter.machine.voters()).count() > 0;
-        self.vacant_since.is_some() && (self.is_entered || is_recent || misses_voters)
+        self.vacant_since.is_some() && (self.office.is_some() || is_recent || misses_voters)
     }
 
     /// Whether this node takes part in a `LEASE` round. A fixed quorum relies on equal options.
@@ -92,12 +92,21 @@ impl Election {
             })
     }
 
+    /// The options of the current or last candidacy.
+    fn options(&self) -> Option<LeaderOptions> {
+        let current = self.office.as_ref().map(|office| office.options);
+        current.or(self.former.map(|former| former.options))
+    }
+
     /// Takes all steps that are possible now. An error has ended the candidacy.
     pub(super) fn step(&mut self, cx: &mut Context, numbers: &mut Numbers) -> Result<()> {
         // News make a step due. Other steps follow a frame, and the cached view is still valid.
         if self.next <= cx.clocks.steady {
             self.voter.refresh(cx);
             self.claim.observe(cx.clocks.steady, &self.voter.field);
+        }
+        if self.options().is_some_and(|options| !options.is_auto_quorum()) {
+            self.voter.skip_recovery(cx);
         }
         let stepped = self.step_candidacy(cx, numbers);
         if let Err(error) = &stepped {
@@ -223,8 +232,7 @@ impl Election {
 
     /// Publishes that this node holds a configuration, so that nobody bootstraps without asking it.
     fn publish_voter(&mut self, cx: &mut Context) {
-        let options = self.office.as_ref().map(|office| office.options);
-        let options = options.or(self.former.map(|former| former.options)).unwrap_or_default();
+        let options = self.options().unwrap_or_default();
         if self.voter.machine.voters().is_empty() || self.published_lease == Some(options.lease) {
             return;
         }
@@ -245,13 +253,17 @@ impl Election {
     /// Warns if the election has had no leader for longer than a failover takes.
     pub(super) fn report_vacancy(&mut self, cx: &mut Context) {
         let now = cx.clocks.steady;
-        let office = self.office.as_ref().filter(|_| self.is_entered);
+        // A node that never becomes synced never enters, and its job does not run either.
+        let is_overdue = |office: &Office| {
+            office.created_at + cx.settings.bootstrap_timeout + office.options.lease < now
+        };
+        let office = self.office.as_ref().filter(|office| self.is_entered || is_overdue(office));
         let leads = office.is_some_and(|office| office.tenure.is_some());
         if leads || leader_of(&self.voter.field.others).is_some() {
             self.vacant_since = None;
-        } else if office.is_some() {
+        } else if let Some(office) = office {
             let vacancy = now.since(*self.vacant_since.get_or_insert(now));
-            if vacancy > self.voter.peers.lease_max() * VACANCY_LEASES
+            if vacancy > self.voter.peers.lease_max().max(office.options.lease) * VACANCY_LEASES
                 && cx.warnings.allow(cx.now, "no_leader")
             {
                 let text = format!(

@@ -3,15 +3,18 @@
 //!
 //! Being listed again is not enough. Suppose that the voters are A and B, and that A breaks ties. A
 //! is partitioned and dropped, and B becomes the only voter. With its old configuration, A would
-//! still be a majority. So A must first reach all listed members, and ask for their configurations.
+//! still be a majority. So A must first ask for the configurations of all listed members, or of a
+//! *sponsor*: a voter that stayed in the election, and without which nobody could replace A.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use super::field::LEASES;
 use super::granter::round_time;
 use super::peers::Peers;
+use super::quorum::is_sponsored;
 use crate::engine::context::Context;
-use crate::model::LifeId;
+use crate::model::{LifeId, Voters};
 use crate::time::Time;
 
 /// How far a node that is listed again has come. All times are those of the steady clock.
@@ -19,7 +22,9 @@ use crate::time::Time;
 enum Recovery {
     NotStarted,
     Asking {
+        /// The members that have replied while this node reached all listed members.
         replied: BTreeSet<LifeId>,
+        sponsors: BTreeSet<LifeId>,
         ask_at: Time,
     },
     /// A lease that was won without this node may last until then.
@@ -32,12 +37,20 @@ enum Recovery {
 pub(super) struct Fence {
     /// The number of drops that this node has recovered from.
     recovered: u64,
+    /// The number of drops that `recovery` covers.
+    recovering: u64,
     recovery: Recovery,
+}
+
+/// An election that this node has not entered yet knows no lease.
+fn lease(peers: &Peers) -> Duration {
+    peers.lease_max().max(*LEASES.start())
 }
 
 impl Fence {
     pub(super) fn new(cx: &Context) -> Fence {
-        Fence { recovered: cx.members.registry.returns(), recovery: Recovery::NotStarted }
+        let recovered = cx.members.registry.returns();
+        Fence { recovered, recovering: recovered, recovery: Recovery::NotStarted }
     }
 
     /// Why this node must neither lead nor grant, if it must not.
@@ -46,7 +59,7 @@ impl Fence {
         if registry.is_dropped {
             Some("the registry no longer lists it")
         } else if self.recovered < registry.drops {
-            Some("it was paused or unlisted, and has not reached all listed members since")
+            Some("it was paused or unlisted, and must reach an active voter or all listed members")
         } else if registry.is_outdated(cx.now, peers.lease_max()) {
             Some("it was paused, and must check that the registry still lists it")
         } else {
@@ -54,34 +67,39 @@ impl Fence {
         }
     }
 
-    pub(super) fn on_reply(&mut self, from: LifeId) {
-        if let Recovery::Asking { replied, .. } = &mut self.recovery {
-            replied.insert(from);
+    pub(super) fn on_reply(&mut self, cx: &Context, peers: &Peers, from: LifeId, is_sponsor: bool) {
+        let registry = &cx.members.registry;
+        if let Recovery::Asking { replied, sponsors, .. } = &mut self.recovery {
+            replied.extend(registry.has_reached_all(lease(peers)).then_some(from));
+            sponsors.extend((is_sponsor && registry.is_listed_everywhere).then_some(from));
         }
     }
 
     /// Advances the recovery. Returns the members to ask for their configuration.
-    pub(super) fn step(&mut self, cx: &Context, peers: &Peers) -> Vec<LifeId> {
+    pub(super) fn step(&mut self, cx: &Context, peers: &Peers, voters: &Voters) -> Vec<LifeId> {
         let registry = &cx.members.registry;
         let now = cx.clocks.steady;
-        // An election that this node has not entered yet knows no lease.
-        let lease = peers.lease_max().max(*LEASES.start());
+        let lease = lease(peers);
+        if std::mem::replace(&mut self.recovering, registry.drops) != registry.drops {
+            self.recovery = Recovery::NotStarted;
+        }
+        let has_reached_all = registry.has_reached_all(lease);
         match &mut self.recovery {
-            _ if registry.is_dropped || self.recovered == registry.drops => {
-                self.recovery = Recovery::NotStarted;
+            _ if registry.is_dropped || self.recovered == registry.drops => {}
+            Recovery::NotStarted if has_reached_all || registry.is_listed_everywhere => {
+                let none = BTreeSet::new;
+                self.recovery = Recovery::Asking { replied: none(), sponsors: none(), ask_at: now };
             }
-            Recovery::NotStarted if registry.has_reached_all(lease) => {
-                self.recovery = Recovery::Asking { replied: BTreeSet::new(), ask_at: now };
-            }
-            Recovery::Asking { replied, ask_at } if *ask_at <= now => {
+            Recovery::Asking { replied, sponsors, ask_at } if *ask_at <= now => {
                 *ask_at = now + round_time(lease);
                 let holders = peers.iter().filter(|(_, peer)| peer.is_present() && peer.has_voters);
-                let missing: Vec<LifeId> =
-                    holders.map(|(life, _)| life).filter(|life| !replied.contains(life)).collect();
-                if missing.is_empty() && registry.has_reached_all(lease) {
-                    self.recovery = Recovery::Waiting { until: now + lease };
+                let holders: Vec<LifeId> = holders.map(|(life, _)| life).collect();
+                let knows_all = has_reached_all && holders.iter().all(|of| replied.contains(of));
+                if !knows_all && !is_sponsored(voters, sponsors) {
+                    let is_needed = |of: &LifeId| voters.contains(*of) || !replied.contains(of);
+                    return holders.into_iter().filter(is_needed).collect();
                 }
-                return missing;
+                self.recovery = Recovery::Waiting { until: now + lease };
             }
             Recovery::Waiting { until } if *until <= now => *self = Fence::new(cx),
             _ => {}

@@ -74,6 +74,7 @@ pub(super) struct Machine {
     me: LifeId,
     state: State,
     voters: Voters,
+    is_serving: bool,
     delegations: Delegations,
     last_round: u64,
     pub granter: Granter,
@@ -86,6 +87,7 @@ impl Machine {
             me,
             state: State::Follower,
             voters: Voters::default(),
+            is_serving: false,
             delegations: Delegations::default(),
             last_round,
             granter: Granter::default(),
@@ -98,6 +100,12 @@ impl Machine {
 
     pub(super) fn voters(&self) -> &Voters {
         &self.voters
+    }
+
+    /// Whether this node has taken part in a renewal as a voter, and has been a voter ever since.
+    /// Until then, it may have helped to elect a leader under a configuration that omits it.
+    pub(super) fn is_serving(&self) -> bool {
+        self.is_serving
     }
 
     pub(super) fn delegations(&self) -> &Delegations {
@@ -137,6 +145,7 @@ impl Machine {
     pub(super) fn renew(&mut self, now: Time) {
         self.expire(now);
         if let State::Leading { won, since, .. } = self.state {
+            self.is_serving = self.voters.contains(self.me);
             let version = won.version.and(Some(self.voters.version));
             let round = self.open_round(now, Request { is_renewal: true, version, ..won });
             self.state = State::Leading { won, since, round: Some(round) };
@@ -273,6 +282,7 @@ impl Machine {
         let is_newer = voters.version > self.voters.version;
         if is_newer {
             self.voters.clone_from(voters);
+            self.is_serving &= voters.contains(self.me);
             self.granter.note_term(voters.version.term, voters.version.leader);
             if matches!(self.state, State::Leading { won, .. } if won.version.is_some()) {
                 self.step_down();
@@ -310,6 +320,7 @@ impl Machine {
         if self.is_stale(&request) {
             return Some(Response::StaleVoters);
         }
+        self.is_serving |= request.is_renewal && self.voters.contains(self.me);
         self.granter.on_request(now, request).map(Response::Verdict)
     }
 }

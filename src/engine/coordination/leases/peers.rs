@@ -42,6 +42,9 @@ pub(super) struct Peer {
     /// It has published that it holds a configuration.
     pub has_voters: bool,
     liveness: Liveness,
+    /// The registry lets this node count it as terminated for now. Unlike an exit, that ends when
+    /// it is listed again, so other members are not told.
+    is_unlisted: bool,
     lease: Duration,
     /// Until when it still counts as a participant after it has deleted its election entries.
     counts_until: Time,
@@ -100,14 +103,10 @@ impl Peer {
             (Liveness::Unreachable(since), _) if !timeout.is_zero() && since + timeout <= now => {
                 Liveness::Terminated(since + self.lease)
             }
-            (Liveness::Unreachable(since), _)
-                if cx.members.registry.has_ended(life, self.lease) =>
-            {
-                Liveness::Terminated(since + self.lease)
-            }
             (Liveness::Unreachable(since), _) => Liveness::Unreachable(since),
             _ => Liveness::Unreachable(now),
         };
+        self.is_unlisted = !self.is_present() && cx.members.registry.has_ended(life, self.lease);
     }
 }
 
@@ -144,6 +143,7 @@ impl Peers {
             is_candidate: false,
             has_voters: false,
             liveness: Liveness::Suspect,
+            is_unlisted: false,
             lease: self.lease_max,
             counts_until: Time::default(),
         })
@@ -224,7 +224,7 @@ impl Peers {
             })
             .collect();
         let (name, voters) = (name.to_owned(), voters.clone());
-        VotersUpdate { name, step, voters, terminated, expired, identities }
+        VotersUpdate { name, step, voters, terminated, expired, identities, is_sponsor: false }
     }
 
     /// Learns about departed voters from another member. Suppose that A crashes, and a rollout
@@ -257,7 +257,9 @@ impl Peers {
         voters: &'a Voters,
     ) -> impl Iterator<Item = (LifeId, &'a Peer)> {
         self.iter().filter(|(life, peer)| {
-            matches!(peer.liveness, Liveness::Unreachable(_)) && voters.contains(*life)
+            matches!(peer.liveness, Liveness::Unreachable(_))
+                && !peer.is_unlisted
+                && voters.contains(*life)
         })
     }
 
@@ -297,7 +299,7 @@ impl Peers {
             self.iter().filter(|(_, peer)| is(peer)).map(|(life, _)| life).collect()
         };
         Evidence {
-            terminated: lives(&Peer::is_terminated),
+            terminated: lives(&|peer| peer.is_terminated() || peer.is_unlisted),
             participants: lives(&|peer| peer.may_hold_lease(now)),
             may_bootstrap,
         }

@@ -55,3 +55,10 @@ impl Evidence {
 pub(super) fn has_majorities(voters: &Voters, has_majority: impl Fn(&[LifeId]) -> bool) -> bool {
     !voters.is_empty() && voters.sets().all(has_majority)
 }
+
+/// Whether a node that the registry had dropped may resume, because it has the configuration of a
+/// sponsor in each set: a serving voter that is not fenced. A recovery without this node needed all
+/// remaining voters, so a sponsor knows its result.
+pub(super) fn is_sponsored(voters: &Voters, sponsors: &BTreeSet<LifeId>) -> bool {
+    !voters.is_empty() && voters.sets().all(|set| set.iter().any(|life| sponsors.contains(life)))
+}

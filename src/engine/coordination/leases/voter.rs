@@ -80,6 +80,13 @@ impl Voter {
         self.fence.reason(cx, &self.peers)
     }
 
+    /// Resumes as soon as this node is listed again. Without a voter set, nobody has replaced it.
+    pub(super) fn skip_recovery(&mut self, cx: &Context) {
+        if self.machine.voters().is_empty() {
+            self.fence = Fence::new(cx);
+        }
+    }
+
     /// Whether the others may count this running node as terminated.
     pub(super) fn is_excluded(&self, cx: &Context) -> bool {
         cx.store.state() == NodeState::Banned || self.fenced(cx).is_some()
@@ -162,7 +169,9 @@ impl Voter {
     /// Sends this node's configuration.
     pub(super) fn send_voters(&self, cx: &mut Context, to: Vec<LifeId>, step: VotersStep) {
         if !to.is_empty() {
-            let update = self.peers.report(cx, &self.field.name, step, self.machine.voters());
+            let mut update = self.peers.report(cx, &self.field.name, step, self.machine.voters());
+            update.is_sponsor =
+                cx.settings.has_registry() && self.machine.is_serving() && !self.is_excluded(cx);
             send(cx, to, &Frame::Voters(Box::new(update)));
         }
     }
@@ -234,7 +243,7 @@ impl Voter {
             }
             VotersStep::Reply => {
                 self.selection.on_reply(now, from, update.voters.version);
-                self.fence.on_reply(from);
+                self.fence.on_reply(cx, &self.peers, from, update.is_sponsor);
             }
             VotersStep::Retire => {
                 self.peers.on_retired(from);
@@ -309,7 +318,7 @@ impl Voter {
         if matches!(self.machine.state(), State::Deposed { until } if *until <= now) {
             self.release(cx);
         }
-        let unconfirmed = self.fence.step(cx, &self.peers);
+        let unconfirmed = self.fence.step(cx, &self.peers, self.machine.voters());
         self.send_voters(cx, unconfirmed, VotersStep::Query);
         if let Some(request) = self.machine.granter.take_due(now) {
             self.answer(cx, request);

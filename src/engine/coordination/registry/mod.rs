@@ -148,17 +148,18 @@ impl Registry {
             self.coverage.on_answer(cx, &self.listing, lag);
         }
         if self.standing.was_listed() {
-            let findings = &mut cx.members.registry;
+            let findings = &cx.members.registry;
             if findings.review_by.is_none_or(|deadline| deadline < asked_at) {
                 // No answer shows whether this node was dropped and listed again during its pause.
                 if demand.lease_min.is_some_and(|lease| findings.is_outdated(cx.now, lease)) {
-                    findings.drops += 1;
+                    self.standing.count_drop(cx);
                 }
-                findings.review_by = Some(cx.now + lag);
+                cx.members.registry.review_by = Some(cx.now + lag);
             }
         }
         self.registrants.refresh(cx, &self.name, &demand.voters);
         if self.error.is_none() && self.listing.contains(cx.members.local().claim.address) {
+            self.standing.confirm(cx, asked_at, lag);
             self.registrants.on_answer(cx, &self.listing, asked_at, lag);
             cx.members.registry.all_reached_for = self.coverage.complete_for(cx.now);
         } else {
