@@ -10,6 +10,7 @@ use rand::{Rng, SeedableRng};
 
 use super::adversary::Adversary;
 use super::{Fault, MASS_FAULTS, OPERATIONS, USUAL_FAULTS, WORKLOAD_FAULTS, small};
+use crate::world::REGISTRY;
 
 /// Settings and the values to draw from. All combinations are valid.
 const CHOICES: &[(&str, &[&str])] = &[
@@ -104,6 +105,9 @@ impl Adversary {
             if !given("message_grace") && rng.random_bool(0.5) {
                 let grace = *GRACES.choose(&mut rng).expect("it has values");
                 drawn.settings.push(("message_grace".to_owned(), grace.to_owned()));
+            }
+            if !given("registry") && rng.random_ratio(1, 3) {
+                drawn.settings.push(("registry".to_owned(), REGISTRY.to_owned()));
             }
         }
         drawn.odd_sealed(seed)
