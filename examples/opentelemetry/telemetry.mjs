@@ -45,9 +45,9 @@ function nodeProducer(node) {
   };
 }
 
+leaveOnSignals();
 const node = new Node({}, { env: true });
 node.logTo(console);
-leaveOnSignals();
 
 diag.setLogger(new DiagConsoleLogger(), DiagLogLevel.WARN); // logs failed exports
 const reader = new sdk.PeriodicExportingMetricReader({

@@ -1,9 +1,9 @@
 // Reads a feature flag, and reacts when it changes.
 import { leaveOnSignals, Node } from "cluster-gossip";
 
+leaveOnSignals();
 const node = new Node({}, { env: true });
 node.logTo(console);
-leaveOnSignals();
 
 node.shareDefault("flags/checkout", false); // never overwrites an operator's change
 await node.waitSynced(); // until then, reads return the default

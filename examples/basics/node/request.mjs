@@ -1,9 +1,9 @@
 // Answers requests, and sends a request to any one replica.
 import { leaveOnSignals, Node } from "cluster-gossip";
 
+leaveOnSignals();
 const node = new Node({}, { env: true });
 node.logTo(console);
-leaveOnSignals();
 
 // An exception fails this request, and the caller gets its text.
 node.onRequest("square", ({ value }) => {

@@ -1,9 +1,9 @@
 // Publishes this replica's URL, and follows the URLs of all replicas.
 import { leaveOnSignals, Node } from "cluster-gossip";
 
+leaveOnSignals();
 const node = new Node({}, { env: true });
 node.logTo(console);
-leaveOnSignals();
 
 node.set("service:orders", process.argv[2]); // disappears when this process does
 
