@@ -111,6 +111,11 @@ def build_pages() -> None:
     for name in ("book.toml", "tabs.css", "tabs.js"):
         shutil.copy(ROOT / "docs" / "site" / name, WORK)
     run("mdbook-mermaid", "install", WORK)
+    # Its script looks for the theme buttons by the IDs that they have in mdBook 0.4.
+    script = WORK / "mermaid-init.js"
+    script.write_text(
+        re.sub(r"ById\((?=\w+Theme\))", 'ById("mdbook-theme-" + ', script.read_text())
+    )
     run("mdbook", "build", WORK, "--dest-dir", SITE)
 
 
