@@ -137,6 +137,9 @@ pub use model::{
     Ban, BanOptions, Cause, Holders, JobOptions, LeaderOptions, ListenOptions, Listener,
     MemberStatus, Metric, NodeState, ReplyStatus, SealMode, To,
 };
+// The dashboard compares the members with the registry.
+#[doc(hidden)]
+pub use model::{Endpoint, Listing};
 pub use runtime::api::{
     Agreement, Candidate, ChangeStream, Changes, Consensus, Election, Entry, Event, EventKinds,
     Filter, Lead, LeaderJob, Member, Message, Metrics, Node, OwnerOptions, Query, Reply, Roster,

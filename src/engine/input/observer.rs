@@ -70,6 +70,7 @@ impl Engine {
             | Frame::Part(_)
             | Frame::TransferBegin(..)
             | Frame::Buckets(_)
+            | Frame::Deaths(_)
             | Frame::Orphans(_) => self.handle_member_frame(sender, frame, touched),
             _ => self.handle_bystander_frame(sender, frame, touched),
         }

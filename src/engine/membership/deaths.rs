@@ -4,9 +4,12 @@
 //! D would never hear of C, and neither would an observer that D serves. So A sends `DEATHS`. D
 //! keeps these records outside its member table: they are only history, and must not keep C out if
 //! it was merely partitioned.
+//!
+//! An operator may arrive hours late, so the history reaches back for `departed_record`. An
+//! observer also gets the writers of shared values that have left, so that it can name them.
 
 use std::cmp::Reverse;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::engine::context::Context;
 use crate::engine::link::outbox::Target;
@@ -24,29 +27,39 @@ pub(in crate::engine) fn send_to_newcomer(cx: &mut Context, life: LifeId) {
     // A synced member is merging from another side, and has a history of its own.
     let newcomer = cx.members.claim(life).filter(|claim| claim.stage != JoinStage::Synced);
     let Some(to) = newcomer.map(Claim::target) else { return };
-    let deaths = latest(witnessed(cx).chain(reported(cx)));
+    let deaths = latest(witnessed(cx).chain(reported(cx)).chain(unreplaced(cx)));
     let records = deaths.map(|claim| claim.to_record(cx.now)).collect();
     inform::send_in_packets(cx, to, kind::DEATHS, records);
 }
 
-/// Sends a new observer this node's record, followed by the recent deaths.
+/// Sends a new observer this node's record, followed by the recent deaths and the history.
 pub(in crate::engine) fn send_to_observer(cx: &mut Context, to: Target) {
     let deaths = latest(witnessed(cx).chain(reported(cx)));
     let claims = std::iter::once(&*cx.members.local().claim).chain(deaths);
     let records = claims.map(|claim| claim.to_record(cx.now)).collect();
     inform::send_in_packets(cx, to, kind::MEMBERS, records);
+    let writers = cx.store.shared_writers();
+    let known = cx.members.others().map(|(_, m)| &*m.claim).chain(cx.members.departed.claims());
+    let left = known.filter(|c| c.status == MemberStatus::Left && writers.contains(&c.nonce));
+    let history = latest(unreplaced(cx).into_iter()).chain(latest(left));
+    let records = history.map(|claim| claim.to_record(cx.now)).collect();
+    inform::send_in_packets(cx, to, kind::DEATHS, records);
 }
 
 /// Handles `DEATHS`.
 pub(in crate::engine) fn on_deaths(cx: &mut Context, records: &[Record]) {
-    let history = &mut cx.membership.earlier_deaths;
-    for record in records.iter().take(DEATHS_MAX) {
-        if record.status == MemberStatus::Dead && history.iter().all(|c| c.nonce != record.nonce) {
+    for record in records.iter().take(2 * DEATHS_MAX) {
+        let history = match record.status {
+            MemberStatus::Dead => &mut cx.membership.earlier_deaths,
+            MemberStatus::Left => &mut cx.membership.earlier_writers,
+            _ => continue,
+        };
+        if history.iter().all(|claim| claim.nonce != record.nonce) {
             history.extend(Claim::from_record(record, &cx.store.contacts, cx.now));
+            history.sort_by_key(|claim| Reverse(claim.since));
+            history.truncate(DEATHS_MAX);
         }
     }
-    history.sort_by_key(|claim| Reverse(claim.since));
-    history.truncate(DEATHS_MAX);
 }
 
 /// Turns the deaths of the members with these IDs into departures.
@@ -66,6 +79,41 @@ pub(in crate::engine) fn retire(cx: &mut Context, ids: &BTreeSet<&str>) {
             removal::remember(cx, claim, Known::default(), DepartedRole::Reported);
         }
     }
+}
+
+/// The departures that this node knows only from `DEATHS`.
+pub(in crate::engine) fn history(cx: &Context) -> impl Iterator<Item = &Claim> {
+    let all = cx.membership.earlier_deaths.iter().chain(&cx.membership.earlier_writers);
+    all.filter(|claim| {
+        cx.members.claim(claim.nonce).is_none()
+            && cx.now.since(claim.since) < cx.settings.record_time()
+    })
+}
+
+/// Deaths older than `departed_grace`, unless a later member has had the same ID or address.
+pub(super) fn unreplaced(cx: &Context) -> Vec<&Claim> {
+    let dead = cx.members.departed.claims().chain(history(cx)).filter(|claim| {
+        claim.status == MemberStatus::Dead
+            && cx.now.since(claim.since) >= cx.settings.departed_grace
+            && removal::later_life(cx, claim).is_none()
+    });
+    let mut by_address = BTreeMap::new();
+    for claim in dead {
+        let last = by_address.entry(claim.address).or_insert(claim);
+        if last.since < claim.since {
+            *last = claim;
+        }
+    }
+    if by_address.is_empty() {
+        return Vec::new();
+    }
+    for claim in cx.members.iter().map(|(_, m)| &*m.claim).chain(cx.members.departed.claims()) {
+        let is_earlier = |dead: &&Claim| claim.status.is_present() || dead.since < claim.since;
+        if by_address.get(&claim.address).is_some_and(is_earlier) {
+            by_address.remove(&claim.address);
+        }
+    }
+    by_address.into_values().collect()
 }
 
 /// The dead members in the member table.

@@ -7,7 +7,9 @@
 use std::time::Duration;
 
 use crate::engine::context::Context;
+use crate::engine::membership::deaths;
 use crate::error::Status;
+use crate::model::Cause;
 use crate::model::event::Level;
 use crate::time::Time;
 
@@ -42,12 +44,26 @@ impl Isolation {
         self.is_cut_off
     }
 
+    /// Like [`Isolation::is_cut_off`], but also true while the accusations are only beginning.
+    ///
+    /// If A loses its network, it declares B, C and D dead one by one, and a watcher must not act
+    /// on the first of these deaths either. A connected member exchanges a probe in every
+    /// interval, so two intervals without any packet show that the fault is its own.
+    pub(in crate::engine) fn is_isolated(&self, cx: &Context) -> bool {
+        let census = cx.members.census();
+        let lately = cx.now.back(cx.settings.probe_interval * 2);
+        let is_deaf = || cx.members.others().all(|(_, m)| m.peer.contact().heard < lately);
+        let is_probed = cx.members.role().is_listed() && census.reached > 0;
+        self.is_cut_off || (is_probed && census.lost > 0 && is_deaf())
+    }
+
     /// Maximum pause between two tries of a seed while this node is cut off. The others may have
     /// moved, and then only a seed leads to them. No node tries more often than a newcomer, because
     /// all members may be cut off from each other.
     pub(in crate::engine) fn seed_pause(&self, cx: &Context) -> Option<Duration> {
         let side = cx.members.census().reached as u32 + 1;
-        self.is_cut_off.then(|| cx.settings.join_retry_max.max(SIDE_SEED_INTERVAL * side))
+        let is_recent = self.is_cut_off && cx.members.census().lost > side as usize;
+        is_recent.then(|| cx.settings.join_retry_max.max(SIDE_SEED_INTERVAL * side))
     }
 
     /// Compares the members that answer with those that do not, and reports a change to the host.
@@ -55,7 +71,13 @@ impl Isolation {
     pub(in crate::engine) fn look(&mut self, cx: &mut Context) {
         let census = cx.members.census();
         let (reached, lost) = (census.reached + 1, census.lost);
-        let is_cut_off = lost > reached;
+        // The census forgets the dead after `departed_grace`, which does not end the outage.
+        let is_still_alone = || {
+            census.reached == 0
+                && lost + deaths::unreplaced(cx).iter().filter(|c| c.cause < Cause::Refused).count()
+                    > reached
+        };
+        let is_cut_off = lost > reached || (self.is_cut_off && is_still_alone());
         if std::mem::replace(&mut self.is_cut_off, is_cut_off) == is_cut_off {
             return;
         }

@@ -16,6 +16,8 @@ pub(in crate::engine) struct Membership {
     pub(super) following: Following,
     /// Members that died before this node joined; see [`super::deaths`].
     pub(super) earlier_deaths: Vec<Claim>,
+    /// Writers of shared values that left before this observer connected.
+    pub(super) earlier_writers: Vec<Claim>,
 }
 
 /// Large logs that have pieces left; see [`super::pieces`].

@@ -6,6 +6,7 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use crate::engine::context::Context;
+use crate::engine::membership::deaths;
 use crate::model::{Cause, Claim, MemberStatus};
 use crate::time::Time;
 
@@ -59,7 +60,23 @@ impl fmt::Display for Accusation {
 pub(in crate::engine) fn list(cx: &Context, now: Time) -> Vec<Accusation> {
     // Members that died before this node came have no state here.
     let is_recent = |claim: &&Claim| now.since(claim.since) < cx.settings.departed_grace;
-    let mut claims: Vec<&Claim> = cx.members.departed.claims().filter(is_recent).collect();
+    let claims = cx.members.departed.claims().filter(is_recent).collect();
+    select(cx, now, claims, |status| status.is_accused())
+}
+
+/// Members that have died or left within `departed_record`, ordered by ID.
+pub(in crate::engine) fn departures(cx: &Context, now: Time) -> Vec<Accusation> {
+    let claims = cx.members.departed.claims().chain(deaths::history(cx)).collect();
+    select(cx, now, claims, |status| !status.is_present())
+}
+
+/// Reports the IDs in `claims` and in the member table whose latest status is wanted.
+fn select<'a>(
+    cx: &'a Context,
+    now: Time,
+    mut claims: Vec<&'a Claim>,
+    is_wanted: fn(MemberStatus) -> bool,
+) -> Vec<Accusation> {
     claims.sort_by_key(|claim| claim.life.rank());
     claims.extend(cx.members.iter().map(|(_, member)| &*member.claim));
     // The last life of each id stays, so that a restart ends the accusation.
@@ -82,5 +99,5 @@ pub(in crate::engine) fn list(cx: &Context, now: Time) -> Vec<Accusation> {
             by_label: accuser.map(|accuser| accuser.label()),
         }
     };
-    latest.into_values().filter(|claim| claim.status.is_accused()).map(report).collect()
+    latest.into_values().filter(|claim| is_wanted(claim.status)).map(report).collect()
 }

@@ -13,7 +13,7 @@ use crate::engine::telemetry::metrics::DROPPED;
 use crate::model::JoinStage;
 use crate::model::keys::key;
 use crate::model::metric::{Place, Reading};
-use crate::model::{Ban, Claim, LifeId, Metric, SealMode};
+use crate::model::{Ban, Claim, LifeId, Listing, Metric, SealMode};
 use crate::time::Time;
 
 /// Number of members on the page. People read it, and the engine is locked while it is written.
@@ -266,6 +266,16 @@ impl Engine {
         accusations::list(&self.cx, now)
     }
 
+    /// Members that have died or left within `departed_record`, ordered by ID.
+    pub fn departures(&self, now: Time) -> Vec<Accusation> {
+        accusations::departures(&self.cx, now)
+    }
+
+    /// The registry's last complete answer, and the error if a later lookup has failed.
+    pub fn registry_listing(&self) -> Option<(Listing, Option<String>)> {
+        self.registry.as_ref().map(|registry| registry.last_answer())
+    }
+
     /// Ids of the present members in the order of the hash ring.
     pub fn ring(&self) -> Vec<String> {
         let members = &self.cx.members;
@@ -318,6 +328,7 @@ impl Engine {
         all.extend(self.cx.store.message_readings());
         all.extend(self.cx.store.job_failures.readings());
         all.push(self.cx.store.rejected_values_reading());
+        all.extend(self.cx.store.shared_readings());
         all
     }
 
@@ -344,7 +355,7 @@ impl Engine {
             gauge(
                 "isolated",
                 "1 if most of the members that were recently present are unreachable",
-                usize::from(self.isolation.is_cut_off()),
+                usize::from(self.isolation.is_isolated(cx)),
             ),
             gauge("observers", "Observers that this node serves", cx.members.observers.len()),
             gauge("members_departed", "Departed members whose state is kept", departed)

@@ -13,6 +13,7 @@ mod draft;
 pub mod index;
 pub(crate) mod mark;
 mod refusal;
+mod report;
 mod saving;
 pub(crate) mod snapshot;
 mod startup;

@@ -226,6 +226,11 @@ impl Registry {
         cx.members.registry.obstacle = fault.or(hidden.map(sentence));
     }
 
+    /// The last complete answer, and the error if a later lookup has failed.
+    pub(crate) fn last_answer(&self) -> (Listing, Option<String>) {
+        (self.listing.clone(), self.error.clone())
+    }
+
     /// Writes the whole list, for people and for monitoring.
     pub(crate) fn describe(&self, cx: &Context, now: Time, page: &mut String) -> std::fmt::Result {
         let count = self.listing.endpoints.len();

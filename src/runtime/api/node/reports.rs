@@ -6,6 +6,8 @@ use super::Node;
 use crate::config;
 use crate::engine::Accusation;
 use crate::error::Result;
+use crate::model::Listing;
+use crate::runtime::api::entry::Entry;
 use crate::runtime::api::report::{self, Metrics};
 use crate::runtime::host::clock;
 
@@ -90,6 +92,26 @@ impl Node {
     /// As [`Node::get`].
     pub fn accusations(&self) -> Result<Vec<Accusation>> {
         self.open_shared()?.with_engine(|engine, now| engine.accusations(now))
+    }
+
+    /// Members that have died or left within `departed_record`, ordered by ID. For the dashboard.
+    #[doc(hidden)]
+    pub fn departures(&self) -> Result<Vec<Accusation>> {
+        self.open_shared()?.with_engine(|engine, now| engine.departures(now))
+    }
+
+    /// The registry's last complete answer, and the error if a later lookup has failed. `None`
+    /// without a registry. For the dashboard.
+    #[doc(hidden)]
+    pub fn registry_listing(&self) -> Result<Option<(Listing, Option<String>)>> {
+        self.open_shared()?.with_engine(|engine, _| engine.registry_listing())
+    }
+
+    /// All shared values and their retained deletions, ordered by key. For the dashboard.
+    #[doc(hidden)]
+    pub fn shared_versions(&self) -> Result<Vec<Entry>> {
+        let versions = self.current_store(false)?.shared_versions(clock::now())?;
+        Ok(versions.into_iter().map(Entry::new).collect())
     }
 
     /// Ids of the members in the order of the hash ring, banned ones included. Each member probes
