@@ -7,20 +7,27 @@ set -eu
 file=$1
 shift
 
+# An isolated agent cannot tell which backends have failed, so it removes only drained backends.
+current=
+if [ -f "$file" ]; then
+    current=$(cat "$file")
+fi
+
 # Any member can publish any value, so only IPV4:PORT may reach the configuration.
-servers=$(jq -r '
+servers=$(jq -r --arg current "$current" '
     def is_address:
         type == "string" and test("\\A([0-9]{1,3}[.]){3}[0-9]{1,3}:[1-9][0-9]{0,4}\\z")
         and ([splits("[.:]") | tonumber] | (.[:4] | max) < 256 and .[4] < 65536);
     def is_on:
         if .value | type == "boolean" then .value else {not_a_boolean: .key} | debug | false end;
-    [.entries[] | select(.key == "web/address") | .value]
+    [.entries[], .unreachable[]? | select(.key == "web/address") | .value]
+    + [select(.isolated) | $current | scan("[0-9.]+:[0-9]+")]
     - [.shared[] | select(.key | startswith("web/drain/")) | select(is_on)
         | .key | ltrimstr("web/drain/")]
     | unique[]
     | if is_address then "server \(.);" else {ignored_address: .} | debug | empty end')
 
-# An empty list often means that this agent is partitioned, while the backends still work.
+# An agent that starts during a partition knows no backends, although they still work.
 if [ -z "$servers" ]; then
     echo "no backends found; keeping $file" >&2
     exit 0

@@ -5,6 +5,7 @@
 
 mod feed;
 mod input;
+mod isolation;
 mod log;
 mod on_change;
 mod options;
@@ -17,6 +18,7 @@ use std::time::Duration;
 
 use cluster_gossip::{EventKinds, Node, NodeState};
 
+use crate::commands::common::exporter::Exporter;
 use crate::failure::{Failure, Outcome};
 use crate::options::Options;
 use feed::Feed;
@@ -30,11 +32,16 @@ use signals::{LOOK_INTERVAL, Signals};
 pub fn run(options: &Options, agent: &Agent) -> Outcome {
     let mut signals = Signals::catch()?;
     let mut settings = Settings::read(&options.access)?;
+    let exporter = agent.metrics_listen.map(Exporter::start).transpose()?;
     // The cluster may know this member from here on, so it must leave.
     signals.ends_at_once.store(false, Ordering::SeqCst);
     let node = settings.open()?;
     let kinds = EventKinds::NODE_STATE | EventKinds::SYNCED | EventKinds::WARNING | EventKinds::LOG;
     let log = Log::start(&node, Feed::open(&node, agent, kinds)?, options.json)?;
+    if let Some(exporter) = exporter {
+        exporter.attach(&node);
+        log.notes.add("metrics", &exporter.url, serde_json::json!({}));
+    }
     let mut on_change = None;
     let outcome = begin(&node, agent, &log).and_then(|started| {
         on_change = started;

@@ -13,6 +13,7 @@ use cluster_gossip::{ErrorKind, Event, EventKinds, Node};
 use serde_json::json;
 
 use super::feed::{Feed, Update};
+use super::isolation::Isolation;
 use super::log::Notes;
 use super::options::Agent;
 use super::signals::LOOK_INTERVAL;
@@ -55,6 +56,7 @@ impl OnChange {
             agent: agent.clone(),
             line: line.to_owned(),
             directory: Directory::read(node)?,
+            isolation: Isolation::default(),
             stopped: stopped.clone(),
             notes,
         };
@@ -83,6 +85,7 @@ struct Runner {
     agent: Agent,
     line: String,
     directory: Directory,
+    isolation: Isolation,
     stopped: Arc<OnceLock<Instant>>,
     notes: Notes,
 }
@@ -114,6 +117,7 @@ impl Runner {
                 [update] => self.subject(&update.event),
                 all => format!("a batch of {}", count_of(all.len() as u64, "event")),
             };
+            self.isolation.check(&self.node);
             let json = |update: &Update| match update.event {
                 Event::InitialDone => {
                     Some(json!({ "event": "initial_done", "time": events::now() }))
@@ -128,12 +132,16 @@ impl Runner {
     fn run_snapshots(&mut self, mut feed: Feed) {
         let (mut applied, mut retry_at, mut backoff) = (None, None, RETRY_MIN);
         while self.is_running() && !feed.has_ended() {
-            if self.take(&mut feed).is_empty() && retry_at.is_none_or(|at| Instant::now() < at) {
+            if self.take(&mut feed).is_empty()
+                && !self.isolation.has_changed(&self.node)
+                && retry_at.is_none_or(|at| Instant::now() < at)
+            {
                 continue;
             }
             let subject = format!("retrying in {} s", backoff.as_secs());
+            let state = snapshot::read(&self.node, &self.agent, &mut self.isolation);
             // A failed run may have been half done, so the previous state needs a run too.
-            applied = match snapshot::read(&self.node, &self.agent).map(|s| json_text(&s) + "\n") {
+            applied = match state.map(|s| json_text(&s) + "\n") {
                 Ok(state) if applied.as_ref() == Some(&state) => continue,
                 Ok(state) => self.handle(state.clone(), &subject).then_some(state),
                 Err(failure) => {
@@ -206,9 +214,10 @@ impl Runner {
         let is_late = || !timeout.is_zero() && start.elapsed() >= timeout;
         let is_stopped = || self.stopped.get().is_some_and(|at| at.elapsed() >= STOP_TIMEOUT);
         let failed = |error| format!("could not be run: {error}");
+        let mut command = shell::command(&self.line);
+        command.env("NODE_ISOLATED", if self.isolation.is_isolated() { "1" } else { "0" });
         // The agent's standard output has only events, because programs read it.
-        let mut shell = Shell::start(shell::command(&self.line).stdout(io::stderr()), input.into())
-            .map_err(failed)?;
+        let mut shell = Shell::start(command.stdout(io::stderr()), input.into()).map_err(failed)?;
         let Some(status) = shell.wait_unless(|| is_late() || is_stopped()).map_err(failed)? else {
             let seconds = start.elapsed().as_secs_f64();
             let cause =

@@ -1,5 +1,6 @@
 //! The arguments of `agent`.
 
+use std::net::SocketAddr;
 use std::time::Duration;
 
 use clap::Args;
@@ -62,6 +63,9 @@ pub struct Agent {
     /// Do not log entries, or run --on-change for them.
     #[arg(long, group = "selection")]
     pub(super) no_entries: bool,
+    /// Serve Prometheus metrics at /metrics, and readiness at /healthz, on this address.
+    #[arg(long, value_name = "IP:PORT")]
+    pub(super) metrics_listen: Option<SocketAddr>,
 }
 
 fn key_and_value(text: &str) -> Result<(String, String), &'static str> {

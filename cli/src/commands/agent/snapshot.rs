@@ -1,8 +1,9 @@
 //! The input of an `--on-change --snapshot` command: the selected state as one JSON document.
 
-use cluster_gossip::{Entry, Member, Node, Query};
+use cluster_gossip::{Cause, Entry, Member, MemberStatus, Node, Query};
 use serde_json::{Value, json};
 
+use super::isolation::Isolation;
 use super::options::Agent;
 use crate::failure::Outcome;
 use crate::output::directory::Directory;
@@ -11,7 +12,7 @@ use crate::session::guest::is_transient;
 
 /// Reads the state. The document is the same whenever the state is: its lists are sorted, and it
 /// has no times or sequence numbers. Refreshing a TTL therefore does not reload a server.
-pub fn read(node: &Node, agent: &Agent) -> Outcome<Value> {
+pub fn read(node: &Node, agent: &Agent, isolation: &mut Isolation) -> Outcome<Value> {
     let directory = Directory::read(node)?;
     let prefix = agent.prefix.as_deref().unwrap_or_default();
     let list = |mut entries: Vec<Entry>, fields: &[&str]| -> Value {
@@ -26,9 +27,17 @@ pub fn read(node: &Node, agent: &Agent) -> Outcome<Value> {
         let row = |m: &Member| pick(member_json(m), &["id", "name", "status", "address", "tags"]);
         state["members"] = members.iter().map(row).collect();
     }
+    let query = agent.key.as_deref().map_or(Query::prefix(prefix), Query::key);
+    let fields = ["key", "value", "type", "member", "name"];
     if !agent.no_entries {
-        let query = agent.key.as_deref().map_or(Query::prefix(prefix), Query::key);
-        state["entries"] = list(node.get(query)?, &["key", "value", "type", "member", "name"]);
+        state["entries"] = list(node.get(query)?, &fields);
+    }
+    // Checked after reading, so that it covers every death that the lists reflect.
+    if isolation.check(node) {
+        state["isolated"] = true.into();
+        if !agent.no_entries {
+            state["unreachable"] = list(unreachable_entries(node, query)?, &fields);
+        }
     }
     if agent.shared {
         let values = match &agent.key {
@@ -38,6 +47,18 @@ pub fn read(node: &Node, agent: &Agent) -> Outcome<Value> {
         state["shared"] = list(values, &["key", "value", "type"]);
     }
     Ok(state)
+}
+
+/// The entries of dead members whose processes may still be running.
+fn unreachable_entries(node: &Node, query: Query<'_>) -> Outcome<Vec<Entry>> {
+    let mut dead = node.accusations()?;
+    dead.retain(|each| !matches!(each.cause, Cause::Refused | Cause::Replaced));
+    let mut entries = node.get(query.departed())?;
+    entries.retain(|entry| {
+        entry.member_status() == MemberStatus::Dead
+            && dead.iter().any(|each| each.member == entry.member())
+    });
+    Ok(entries)
 }
 
 fn pick(mut object: Value, fields: &[&str]) -> Value {

@@ -1,6 +1,7 @@
-//! Helpers that several subcommands share: reading values from arguments, files and JSON, and
-//! running a user's shell command.
+//! Helpers that several subcommands share: reading values from arguments, files and JSON,
+//! running a user's shell command, and serving metrics.
 
+pub mod exporter;
 pub mod input;
 pub mod json_value;
 pub mod shell;

@@ -11,6 +11,7 @@ use super::program;
 use super::reminder::Reminder;
 use super::schedule::{self, Cause, POLL_INTERVAL};
 use super::signals::Signals;
+use crate::commands::common::exporter::Exporter;
 use crate::failure::{Failure, Outcome};
 use crate::options::Options;
 use crate::output::directory::Directory;
@@ -32,6 +33,8 @@ pub fn run(options: &Options, job: &Job) -> Outcome {
     let mut signals = Signals::catch()
         .map_err(|e| Failure::Other(format!("cannot install signal handlers: {e}")))?;
     let mut log = Log::new(&job.name, options.json);
+    let exporter = job.metrics_listen.map(Exporter::start).transpose()?;
+    exporter.iter().for_each(|exporter| log.add("metrics", None, &exporter.url));
     let keeps_trying = !job.once && !access.is_timeout_given;
     let node = signals.exit_during(|| {
         let guest = guest::read(access)?;
@@ -54,6 +57,7 @@ pub fn run(options: &Options, job: &Job) -> Outcome {
             }
         })
     })?;
+    exporter.iter().for_each(|exporter| exporter.attach(&node));
     log.follow(&node)?;
     let mut campaign = Campaign { node: &node, job, timeout: access.timeout, signals, log };
     let status = campaign.run();

@@ -1,6 +1,7 @@
 //! The arguments of `lead`.
 
 use std::ffi::OsString;
+use std::net::SocketAddr;
 use std::time::Duration;
 
 use clap::{Args, ValueEnum, value_parser};
@@ -46,6 +47,9 @@ pub struct Job {
     #[arg(long, value_name = "TIME", value_parser = duration)]
     #[arg(default_value_if("once", "true", "5s"))]
     pub(super) min_hold: Option<Duration>,
+    /// Serve Prometheus metrics at /metrics, and readiness at /healthz, on this address.
+    #[arg(long, value_name = "IP:PORT")]
+    pub(super) metrics_listen: Option<SocketAddr>,
     /// Program to run, and its arguments. It gets the term (a fencing token) in $LEADER_TERM.
     #[arg(last = true, required = true)]
     pub(super) program: Vec<OsString>,
