@@ -54,10 +54,7 @@ fn parse() -> Result<Cli, clap::Error> {
 fn run(Cli { options, command }: &Cli) -> Outcome {
     let mut out = Output::new(options.json);
     // These commands install their own signal handlers.
-    if !matches!(
-        command,
-        Command::Agent(_) | Command::Lead(_) | Command::Serve { .. } | Command::Top
-    ) {
+    if !matches!(command, Command::Agent(_) | Command::Lead(_) | Command::Serve(_) | Command::Top) {
         interrupt::emulate_default_as_init()?;
     }
     match command {
@@ -68,7 +65,7 @@ fn run(Cli { options, command }: &Cli) -> Outcome {
         Command::Leader { name } => leader::leader(options, &mut out, name),
         Command::Check => check::check(options, &mut out),
         Command::Top => top::top(options),
-        Command::Serve { listen, retry } => serve::serve(options, &mut out, *listen, *retry),
+        Command::Serve(server) => serve::serve(options, &mut out, server),
         Command::Describe => look::describe(options, &mut out),
         Command::Metrics => look::metrics(options, &mut out),
         Command::Snapshot { file } => look::snapshot(options, &mut out, file.as_deref()),

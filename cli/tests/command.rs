@@ -19,6 +19,8 @@ mod leaders;
 mod looks;
 #[path = "command/messages.rs"]
 mod messages;
+#[path = "command/monitoring.rs"]
+mod monitoring;
 #[path = "command/owners.rs"]
 mod owners;
 #[path = "command/scripts.rs"]

@@ -108,3 +108,51 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} is dropping direct messages"
+      - alert: GossipSharedFileFailing
+        expr: cluster_gossip_shared_file_failing == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} cannot save its shared values: check the disk space"
+      - alert: GossipSharedValuesGone
+        expr: >-
+          max by (job) (max_over_time(cluster_gossip_shared_values_permanent[6h])) > 1
+          > 2 * max by (job) (cluster_gossip_shared_values_permanent)
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "most of the {{ $value }} shared values of {{ $labels.job }} are gone"
+
+  # These rules need the metrics of `cluster-gossip serve`. The first two wait on the number of
+  # findings instead of using `for`, which would start over whenever the culprit changes.
+  - name: cluster-gossip-findings
+    rules:
+      - alert: GossipProblem
+        expr: >-
+          cluster_gossip_finding{level="problem"}
+          and on (job, instance, level) min_over_time(cluster_gossip_findings[2m]) > 0
+          and on (job, instance, level) cluster_gossip_findings offset 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ or $labels.culprit $labels.job }}: {{ $labels.title }}"
+          description: "The dashboard at {{ $labels.instance }} has the details and the remedy."
+      - alert: GossipWarning
+        expr: >-
+          cluster_gossip_finding{level="warning"}
+          and on (job, instance, level) min_over_time(cluster_gossip_findings[5m]) > 0
+          and on (job, instance, level) cluster_gossip_findings offset 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ or $labels.culprit $labels.job }}: {{ $labels.title }}"
+          description: "The dashboard at {{ $labels.instance }} has the details and the remedy."
+      - alert: GossipMemberStillMissing
+        expr: cluster_gossip_finding{level="notice",kind="lost"}
+        labels: { severity: info }
+        annotations:
+          summary: "{{ $labels.culprit }} is still missing: restart it, or retire it"
+      - alert: GossipDashboardDown
+        expr: up == 0 and on (job, instance) last_over_time(cluster_gossip_findings[1d])
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "the dashboard at {{ $labels.instance }} is down, so findings raise no alerts"

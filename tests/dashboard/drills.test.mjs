@@ -5,18 +5,24 @@ import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
-import { mkdtempSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { renameSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
-import { tmpdir } from "node:os";
 import { after, describe, test } from "node:test";
-import { Lab, PODS, campaign, firstLine, launch } from "./lab.mjs";
+import {
+  Lab,
+  PODS,
+  campaign,
+  cut,
+  firstLine,
+  inRepository,
+  launch,
+  temporaryDirectory,
+} from "./lab.mjs";
 
 const browser = await launch();
 after(() => browser.close());
 
 const newKey = () => randomBytes(32).toString("base64");
-const cut = (from, to) =>
-  from.forEach((node) => node.reconfigure({ testCut: to.map((peer) => peer.address) }));
 
 function drill(name, run, settings) {
   test(name, async (t) => {
@@ -73,14 +79,14 @@ describe("drills", { concurrency: 4 }, () => {
   drill(
     "lasting file errors",
     async (lab, [a]) => {
-      const folder = mkdtempSync(`${tmpdir()}/drill-`);
-      process.on("exit", () => rmSync(folder, { recursive: true, force: true }));
+      const folder = temporaryDirectory();
       writeFileSync(`${folder}/keys`, keys);
       lab.add(PODS[3], { keys: "", keysFile: `${folder}/keys`, sharedFile: `${folder}/shared` });
       renameSync(folder, `${folder}-moved`);
       a.share("flag", true);
       const titles = ["Shared values file", "Keys file"];
       for (const title of titles) await lab.shows(".finding", title, PODS[3]);
+      assert.equal(lab.nodes.at(-1).metrics().shared_file_failing, 1);
       // Both must outlast a later warning that is raised only once.
       a.reconfigure({ maxValueSize: 1024 });
       assert.throws(() => a.set("big", "x".repeat(2000)));
@@ -362,6 +368,12 @@ describe("drills", { concurrency: 4 }, () => {
     await lab.shows(".finding", "Member not synced", PODS[3]);
     await lab.shows(".finding", "Member limit reached", PODS[3]);
     await node.close();
+  });
+
+  drill("unfinished upgrade", async (lab, [a]) => {
+    const released = inRepository("build/releases/2b1cfa6/cluster-gossip");
+    lab.spawn(released, ["-a", a.address, "-o", "bind=127.0.0.1:0", "-o", "name=old", "agent"]);
+    await lab.shows(".finding", "different versions", /noticeold on 0\.2/);
   });
 
   drill("ban", async (lab, [a, b]) => {

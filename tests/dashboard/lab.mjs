@@ -3,7 +3,10 @@
 import assert from "node:assert/strict";
 import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { createInterface } from "node:readline";
+import { setTimeout } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { chromium } from "playwright-core";
 import { Node } from "../../bindings/node/lib/index.js";
@@ -39,6 +42,26 @@ export function launch() {
 const snakeCase = (name) => name.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`);
 
 export const firstLine = async (child) => (await once(createInterface(child.stdout), "line"))[0];
+
+/** Drops the packets between two groups of members, or heals the partition if `to` is empty. */
+export const cut = (from, to) =>
+  from.forEach((node) => node.reconfigure({ testCut: to.map((peer) => peer.address) }));
+
+/** A directory that is removed when the tests end. */
+export function temporaryDirectory() {
+  const folder = mkdtempSync(`${tmpdir()}/drill-`);
+  process.on("exit", () => rmSync(folder, { recursive: true, force: true }));
+  return folder;
+}
+
+/** Polls until `probe` returns a truthy value, and returns that value. */
+export async function until(what, probe) {
+  for (const start = Date.now(); Date.now() - start < TIMEOUT; await setTimeout(200)) {
+    const result = await probe();
+    if (result) return result;
+  }
+  assert.fail(`timed out waiting until ${what}`);
+}
 
 /** One cluster with its dashboard. */
 export class Lab {
@@ -94,6 +117,8 @@ export class Lab {
       `name=${name}`,
       "-o",
       `zone=${this.#labels(name).zone}`,
+      "-o",
+      `tags=app=${this.#labels(name).tags.app}`,
       "--json",
       "agent",
     );
@@ -125,6 +150,30 @@ export class Lab {
     }
     await page.goto(this.url);
     return page;
+  }
+
+  /** Replaces the dashboard by one that has seen nothing of the past. */
+  async reopen(...args) {
+    await this.page.close();
+    this.server.kill("SIGKILL");
+    await this.open(...args);
+  }
+
+  /** Runs a command, and returns its exit status. */
+  async run(...args) {
+    return (await once(this.cli(...args), "exit"))[0];
+  }
+
+  /** Waits for a line in the dashboard's metrics. */
+  exports(pattern) {
+    const scrape = async () => (await fetch(`${this.url}/metrics`)).text();
+    return until(`the metrics match ${pattern}`, async () => pattern.test(await scrape()));
+  }
+
+  /** Saves the page for review, if SCREENSHOTS names a directory. */
+  async screenshot(name) {
+    const folder = process.env.SCREENSHOTS;
+    if (folder) await this.page.screenshot({ path: `${folder}/${name}.png` });
   }
 
   go(path) {

@@ -5,9 +5,9 @@ import { Lab, inRepository, launch, shop } from "./lab.mjs";
 const lab = new Lab(await launch());
 try {
   const nodes = await shop(lab);
-  const victim = await lab.agent("search-indexer-84c5d7f6b9-h6wcz");
+  const victim = await lab.agent("checkout-api-7d9f8b6c54-h6wcz");
   const page = await lab.open();
-  await page.setViewportSize({ width: 1280, height: 880 });
+  await page.setViewportSize({ width: 1280, height: 960 });
   for (let i = 0; i < 120; i++) {
     nodes[i % nodes.length].set("load", Math.random());
     await page.waitForTimeout(50);

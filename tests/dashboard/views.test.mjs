@@ -6,7 +6,16 @@ import axeCore from "axe-core";
 import { formatJson } from "../../cli/src/commands/serve/ui/format.mjs";
 import { Lab, PODS, campaign, launch, shop } from "./lab.mjs";
 
-const VIEWS = ["members", "shared", "entries", "journals", "elections", "topics", "events"];
+const VIEWS = [
+  "members",
+  "shared",
+  "changes",
+  "entries",
+  "journals",
+  "elections",
+  "topics",
+  "events",
+];
 
 const lab = new Lab(await launch());
 after(() => lab.close().finally(() => lab.browser.close()));

@@ -7,12 +7,15 @@ import json
 import re
 import subprocess
 import sys
+import urllib.request
 from pathlib import Path
 
 import pytest
+from support.waiting import until
 
 ROOT = Path(__file__).resolve().parents[2]
 PROMTOOL = ROOT / "build" / "promtool"
+CLI = ROOT / "target" / "debug" / "cluster-gossip"
 ALERTS = ROOT / "docs" / "prometheus" / "alerts.yml"
 DASHBOARD = ALERTS.with_name("dashboard.json")
 
@@ -35,7 +38,13 @@ FAULTS = {
     "GossipConfigRejected": ("config_rejected_keys", "1+0x20"),
     "GossipEntriesRefused": ('entries_total{result="refused"}', "0+1x20"),
     "GossipMessagesDropped": ('direct_messages_total{result="dropped"}', "0+1x20"),
+    "GossipSharedFileFailing": ("shared_file_failing", "1+0x20"),
+    "GossipSharedValuesGone": ("shared_values_permanent", "50x5 1x15"),
 }
+NODE_RULES = ALERTS.read_text().split("name: cluster-gossip-findings")[0]
+FIRING = 'count by (alertname, culprit) (ALERTS{alertstate="firing"})'
+# Needs every escape that a label value has.
+BANNED_ID = 'a "b" \\ c\nd'
 
 
 @pytest.fixture(scope="module")
@@ -46,6 +55,31 @@ def metrics():
     with Node(cluster="monitoring", bind="127.0.0.1:0") as node:
         node.wait_synced()
         return node.metrics_text()
+
+
+@pytest.fixture(scope="module")
+def findings(metrics):
+    """The metrics of a real dashboard that shows one problem and one warning."""
+    from cluster_gossip import Node
+
+    settings = {"name": "web-1", "test_cut": "127.0.0.1:1"}
+    with Node(cluster="monitoring", bind="127.0.0.1:0", **settings) as node:
+        node.wait_synced()
+        command = [CLI, "-a", node.address, "serve", "--listen", "127.0.0.1:0"]
+        node.ban(BANNED_ID)
+        with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as server:
+            try:
+                url = server.stdout.readline().strip() + "/metrics"
+                opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+
+                def scrape():
+                    with opener.open(url) as response:
+                        return response.read().decode()
+
+                until("both findings", lambda: scrape().count("cluster_gossip_finding{") == 2)
+                return scrape()
+            finally:
+                server.kill()
 
 
 def promtool(*arguments, text=""):
@@ -95,15 +129,44 @@ def test_healthy_nodes_raise_no_alert(metrics, tmp_path):
     expect(tmp_path, [*scraped(metrics, "a"), *scraped(metrics, "b")], {"ALERTS": []})
 
 
-@pytest.mark.parametrize("alert", re.findall(r"- alert: (\w+)", ALERTS.read_text()))
+@pytest.mark.parametrize("alert", re.findall(r"- alert: (\w+)", NODE_RULES))
 def test_fault_raises_its_alert_only(metrics, tmp_path, alert):
     series = [*scraped(metrics, "a"), *scraped(metrics, "b", FAULTS[alert])]
     firing = 'count by (alertname) (ALERTS{alertstate="firing"})'
     expect(tmp_path, series, {firing: [f'{{alertname="{alert}"}}']})
 
 
-def test_each_query_of_the_dashboard_finds_series(metrics, tmp_path):
+def test_findings_follow_the_conventions(findings):
+    promtool("check", "metrics", text=findings.replace("load_lag_microseconds", "load_lag"))
+
+
+def test_lasting_findings_raise_alerts_that_name_the_culprit(findings, tmp_path):
+    problem = f'{{alertname="GossipProblem",culprit={json.dumps(BANNED_ID)}}}'
+    warning = '{alertname="GossipWarning",culprit="web-1"}'
+    expect(tmp_path, scraped(findings, "a"), {FIRING: [problem, warning]})
+
+
+@pytest.mark.parametrize("before", ["0x19", "_x20"], ids=["healthy", "not running"])
+def test_new_findings_raise_no_alert_yet(findings, tmp_path, before):
+    series = [each for each in scraped(findings, "a") if "_finding" in each["series"]]
+    expect(tmp_path, [{**each, "values": f"{before} 1"} for each in series], {FIRING: []})
+
+
+@pytest.mark.parametrize("kind", ["lost", "plaintext"])
+def test_notice_raises_an_alert_only_for_a_lost_member(tmp_path, kind):
+    notice = f'cluster_gossip_finding{{level="notice",kind="{kind}",culprit="web-1"}} 1\n'
+    alert = '{alertname="GossipMemberStillMissing",culprit="web-1"}'
+    expect(tmp_path, scraped(notice, "a"), {FIRING: [alert] if kind == "lost" else []})
+
+
+def test_dashboard_that_is_down_raises_an_alert_unlike_other_targets(findings, tmp_path):
+    series = [{**each, "values": "0x5 stale"} for each in scraped(findings, "a")]
+    series += [{"series": f'up{{job="shop",instance="{x}"}}', "values": "1x5 0x15"} for x in "ab"]
+    expect(tmp_path, series, {FIRING: ['{alertname="GossipDashboardDown"}']})
+
+
+def test_each_query_of_the_dashboard_finds_series(findings, tmp_path):
     text = DASHBOARD.read_text().replace("$job", "shop").replace("$__rate_interval", "5m")
     queries = [each["expr"] for panel in json.loads(text)["panels"] for each in panel["targets"]]
     assert queries
-    expect(tmp_path, scraped(metrics, "a"), {f"group({query})": ["{}"] for query in queries})
+    expect(tmp_path, scraped(findings, "a"), {f"group({query})": ["{}"] for query in queries})

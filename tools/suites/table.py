@@ -106,7 +106,7 @@ def suites(everything: bool) -> list[Step]:
         python("demo", "tests/manual/test_demo.py", holds="release"),
         python("packaging", "tests/repo/installing.py", "setup"),
         python("exports", "tests/repo/exports.py", "setup build"),
-        python("monitoring", "tests/repo/monitoring.py", "setup build"),
+        python("monitoring", "tests/repo/monitoring.py", "setup build build-rust"),
         python("tools", "tests/repo/{bench_incidents,lines,linters,runner}.py", "setup build"),
         Step("mutants-apply", "tools/sim/mutants.py --check", "setup", closing_line),
         Step(
@@ -146,7 +146,9 @@ def suites(everything: bool) -> list[Step]:
         python("actors-guide", "tests/manual/test_actors_guide.py", "build build-go build-csharp"),
         Step("outside", "tests/outside/test.sh", "setup build", closing_line, holds="labs"),
         python("agent-page", "tests/manual/test_agent_page.py", "setup build build-rust"),
-        Step("dashboard", "tests/dashboard/test.sh", "setup build-cli", closing_line),
+        Step(
+            "dashboard", "tests/dashboard/test.sh", "setup build-cli build-releases", closing_line
+        ),
         python("testing-page", "tests/manual/test_testing_page.py", "setup build build-go"),
         python("recipes", "tests/deployments/test_recipe_schemas.py", "setup"),
         python("examples", "tests/manual/test_examples.py", "build-go build-csharp build-examples"),

@@ -6,6 +6,7 @@ use serde_json::json;
 use crate::failure::{Failure, Outcome};
 use crate::health::finding::first_of;
 use crate::health::probes::{self, Probes};
+use crate::health::registry::Registry;
 use crate::health::{Finding, Severity, candidates, diagnosis};
 use crate::options::Options;
 use crate::output::Output;
@@ -25,11 +26,16 @@ pub fn check(options: &Options, out: &mut Output) -> Outcome {
     if seeds.len() == 1 && spare.is_none() {
         seeds.clear(); // `node` has the view of this seed
     }
-    let probes = Probes::run(&Visitor::new(&options.access, &node)?, &node, &seeds)?;
-    let (findings, warnings): (Vec<_>, Vec<_>) = diagnosis::diagnose(&node, &probes, &leaders)?
-        .into_iter()
-        .partition(|finding| finding.severity == Severity::Problem);
+    let probes = Probes::run(&Visitor::new(&options.access, &node)?, &node, &seeds, &[])?;
+    let accused = node.accusations()?;
+    let (findings, mut warnings): (Vec<_>, Vec<_>) =
+        diagnosis::diagnose(&node, &accused, &probes, &leaders)?
+            .into_iter()
+            .partition(|finding| finding.severity == Severity::Problem);
     let members = node.members()?;
+    let mut registry = Registry::default();
+    registry.update(&node, &members, &accused)?;
+    warnings.extend(registry.findings(&accused));
     let alive = members.iter().filter(|member| member.status() == MemberStatus::Alive).count();
     if out.is_json() {
         let row = |Finding { kind, subject, text, remedy, .. }: &Finding| {

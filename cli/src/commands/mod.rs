@@ -25,7 +25,6 @@ pub mod settings;
 pub mod share;
 pub mod top;
 
-use std::net::SocketAddr;
 use std::path::PathBuf;
 
 use clap::{Parser, Subcommand};
@@ -104,16 +103,9 @@ pub enum Command {
     Top,
     /// Serve a dashboard, metrics and a health check over HTTP.
     ///
-    /// The server is read-only and has no authentication: anyone who can connect to it can read the
+    /// The server is read-only. Without --token-file, anyone who can connect to it can read the
     /// cluster's state.
-    Serve {
-        /// Address to listen on.
-        #[arg(long, value_name = "IP:PORT", default_value = "127.0.0.1:4780")]
-        listen: SocketAddr,
-        /// If the cluster is unreachable at startup, show the cause on the page and keep trying.
-        #[arg(long)]
-        retry: bool,
-    },
+    Serve(serve::Server),
     /// Print a report on members, their entries, and bans.
     Describe,
     /// Print this observer's metrics in the Prometheus text format.

@@ -1,7 +1,7 @@
 //! `retire`: counts dead members as having left, without banning their IDs.
 
 use clap::Args;
-use cluster_gossip::{Holders, Node};
+use cluster_gossip::{Holders, MemberStatus, Node};
 use serde_json::json;
 
 use crate::failure::Outcome;
@@ -40,7 +40,9 @@ fn warn_of_old_members(observer: &Node) -> Outcome {
 pub fn run(options: &Options, out: &mut Output, lost: &Lost) -> Outcome {
     // Only an observer lists the members that died before it connected.
     let observer = witness(&options.access)?;
-    let directory = Directory::read(&observer)?;
+    let mut dead = observer.departures()?;
+    dead.retain(|each| each.status == MemberStatus::Dead);
+    let directory = Directory::read(&observer)?.with_departed(&dead);
     warn_of_old_members(&observer)?;
     drop(observer);
     let resolve = |text: &String| match lost.exact_id {

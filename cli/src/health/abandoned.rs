@@ -33,7 +33,7 @@ pub(super) struct Abandoned {
 }
 
 impl Abandoned {
-    /// Takes the current elections, and forgets those that ended more than `keep` ago.
+    /// Takes the current elections, and drops the notices that are older than `keep`.
     pub(super) fn update(&mut self, elections: &[Election], keep: Duration) {
         let (mut before, now) = (std::mem::take(&mut self.running), Instant::now());
         for election in elections {
@@ -51,7 +51,7 @@ impl Abandoned {
         for (name, seen) in before {
             self.ended.push_front((name, Seen { standby_since: None, ..seen }, now));
         }
-        self.ended.retain(|(.., at)| now - *at < keep);
+        self.ended.retain(|(_, seen, at)| seen.had_standby || now - *at < keep);
         // Notices must not push out a warning.
         self.ended.make_contiguous().sort_by_key(|(_, seen, _)| !seen.had_standby);
         self.ended.truncate(ENDED_MAX);
@@ -61,10 +61,13 @@ impl Abandoned {
         self.ended.iter().map(move |(name, seen, at)| {
             let (age, last) = (time(at.elapsed()), names(&seen.candidates));
             let text = format!("\"{name}\" has had no candidates for {age}; last seen on {last}");
+            let end = match seen.had_standby {
+                true => "restart the dashboard to clear this".to_owned(),
+                false => format!("this clears after {}", time(keep)),
+            };
             let remedy = format!(
                 "If its job should be running, check the candidates' logs and restart them. \
-                 Otherwise this clears after {}.",
-                time(keep)
+                 Otherwise {end}."
             );
             Finding::new("abandoned", "Election has no candidates", name, text, remedy)
                 .with_severity(if seen.had_standby { Severity::Warning } else { Severity::Notice })

@@ -11,14 +11,21 @@ use crate::output::ban_text;
 use crate::output::directory::Directory;
 use crate::session::guest::is_transient;
 
+pub(super) const REPAIR_NETWORK: &str = "Repair the network or firewall between the sides.";
+
 /// All findings. Does not block.
-pub fn diagnose(node: &Node, probes: &Probes, elections: &[Election]) -> Outcome<Vec<Finding>> {
+pub fn diagnose(
+    node: &Node,
+    accusations: &[Accusation],
+    probes: &Probes,
+    elections: &[Election],
+) -> Outcome<Vec<Finding>> {
     let (members, directory) = (node.members()?, Directory::read(node)?);
     let published = Published::read(node)?;
     let accused = |each: &Accusation| {
-        of_accusation(each, probes.sides.get(&each.member).map(|side| &side.names))
+        of_accusation(each, probes.sides.get(&each.member).map(Vec::as_slice), &members)
     };
-    let mut findings: Vec<Finding> = node.accusations()?.iter().map(accused).collect();
+    let mut findings: Vec<Finding> = accusations.iter().map(accused).collect();
     findings.extend(probes.seeds.iter().cloned());
     findings.extend(node.bans()?.iter().map(|ban| of_ban(&directory, ban)));
     findings.extend(paths::examine(node, &members, &probes.without_tcp)?);
@@ -40,12 +47,12 @@ fn of_sealing(members: &[Member]) -> Option<Finding> {
         true => "Set seal=require on all members.",
         false => "Set keys and seal=accept on all members, and then seal=require.",
     };
-    let text = format!("anyone can join, because encryption is not enforced on {}", names(&open));
+    let text = format!("{}: anyone can join, because encryption is not enforced", names(&open));
     Some(Finding::new("unsealed", "Encryption not enforced", open.first()?.id(), text, remedy))
 }
 
-/// `side`: the names in a visited member's list, if the accused member is alive in it.
-fn of_accusation(accusation: &Accusation, side: Option<&String>) -> Finding {
+/// `side`: the live members in a visited member's list, if they include the accused member.
+fn of_accusation(accusation: &Accusation, side: Option<&[Member]>, members: &[Member]) -> Finding {
     let finding = |kind, title, remedy: &str| {
         Finding::new(kind, title, &accusation.member, accusation.to_string(), remedy)
     };
@@ -57,9 +64,9 @@ fn of_accusation(accusation: &Accusation, side: Option<&String>) -> Finding {
             "It is running. If this recurs, look for packet loss or an overloaded host.",
         ),
         (Some(side), _) => {
-            let repair = "Repair the network or firewall between the sides.";
-            let remedy = format!("It is running, and its side has {side}. {repair}");
-            finding("partition", "Network partition", &remedy)
+            let remedy =
+                format!("It is running, and its side has {}. {REPAIR_NETWORK}", names(side));
+            finding("partition", "Network partition", &remedy).with_sides(side, members)
         }
         (None, Cause::Refused | Cause::Replaced) => finding(
             "crashed",
@@ -83,8 +90,9 @@ fn of_accusation(accusation: &Accusation, side: Option<&String>) -> Finding {
 }
 
 fn of_ban(directory: &Directory, ban: &Ban) -> Finding {
-    let text =
-        format!("ban of {}. The banned member's entries are hidden", ban_text(directory, ban));
+    let member = directory.label(&ban.member);
+    let text = ban_text(directory, ban).replacen(&member, &format!("{member} is banned"), 1);
+    let text = format!("{text}. Its entries are hidden");
     let remedy = "To lift the ban, pass the member's ID to `cluster-gossip unban`.";
     Finding::new("banned", "Member banned", &ban.member, text, remedy)
 }

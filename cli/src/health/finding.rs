@@ -1,7 +1,11 @@
 //! A problem that `check` reports, and the limits that its examinations share.
 
-use cluster_gossip::Member;
+use std::borrow::Borrow;
+
+use cluster_gossip::{Member, MemberStatus};
 use serde::Serialize;
+
+use crate::session::guest::is_transient;
 
 /// Maximum number of accused members to visit, because each visit reads the whole state.
 pub const VISITS_MAX: usize = 8;
@@ -33,6 +37,14 @@ pub struct Finding {
     pub subject: String,
     pub text: String,
     pub remedy: String,
+    /// What is at fault, by the name that an operator knows. Empty for the cluster as a whole.
+    pub culprit: String,
+    /// The member names on each side of a partition, the smaller side first.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub sides: Vec<Vec<String>>,
+    /// Whether the subject is a dead member that its service no longer lacks.
+    #[serde(skip)]
+    pub is_replaced: bool,
 }
 
 impl Finding {
@@ -44,8 +56,34 @@ impl Finding {
         text: String,
         remedy: impl Into<String>,
     ) -> Finding {
-        let (subject, remedy) = (subject.to_owned(), remedy.into());
-        Finding { severity: Severity::Problem, kind, title, subject, text, remedy }
+        Finding {
+            severity: Severity::Problem,
+            kind,
+            title,
+            subject: subject.to_owned(),
+            text,
+            remedy: remedy.into(),
+            culprit: subject.to_owned(),
+            sides: Vec::new(),
+            is_replaced: false,
+        }
+    }
+
+    pub fn with_culprit(self, culprit: &str) -> Finding {
+        Finding { culprit: culprit.to_owned(), ..self }
+    }
+
+    /// Blames the smaller side of a partition, even if this host observes from there.
+    pub fn with_sides(self, far: &[Member], near: &[Member]) -> Finding {
+        let mut sides = [far, near].map(|side| {
+            let alive = side.iter().filter(|m| m.status() == MemberStatus::Alive);
+            let mut names: Vec<String> =
+                alive.filter(|m| !is_transient(m)).map(|m| name_of(m).to_owned()).collect();
+            names.sort();
+            names
+        });
+        sides.sort_by_key(Vec::len);
+        Finding { culprit: first_of(&sides[0]), sides: sides.into(), ..self }
     }
 
     pub fn with_severity(self, severity: Severity) -> Finding {
@@ -62,7 +100,7 @@ impl Finding {
     pub fn is_about_member(&self) -> bool {
         !(self.is_about_election()
             || self.subject.is_empty()
-            || matches!(self.kind, "seed" | "split"))
+            || matches!(self.kind, "seed" | "split" | "missing"))
     }
 }
 
@@ -73,11 +111,14 @@ pub fn label(member: &Member) -> String {
 
 /// The first members of a list, and the number of the others.
 pub fn names(members: &[Member]) -> String {
-    let names = members.iter().map(|m| if m.name().is_empty() { m.id() } else { m.name() });
-    first_of(&names.collect::<Vec<_>>())
+    first_of(&members.iter().map(name_of).collect::<Vec<_>>())
 }
 
-pub fn first_of(all: &[&str]) -> String {
+fn name_of(member: &Member) -> &str {
+    if member.name().is_empty() { member.id() } else { member.name() }
+}
+
+pub fn first_of(all: &[impl Borrow<str>]) -> String {
     let names = &all[..all.len().min(NAMES_MAX)];
     match all.len() - names.len() {
         0 => names.join(", "),

@@ -20,13 +20,16 @@ pub(super) type Seconds = f64;
 /// A process can crash this long before the cluster first accuses it.
 pub(super) const DETECTION_TIME: Seconds = 5.0;
 
+/// Bounds the history, which has every run since the oldest death.
+const DEATH_AGE_MAX: Duration = Duration::from_secs(24 * 3600);
+
 #[derive(Clone, Copy, PartialEq)]
 pub(super) enum State {
     Syncing,
     Serving,
     Left,
     Dead,
-    /// Dead for longer than `departed_grace`.
+    /// Dead, and no longer reported.
     Expired,
 }
 
@@ -81,11 +84,12 @@ impl History {
         }
     }
 
-    /// Records the node's view, and returns the current time.
-    pub(super) fn update(&mut self, node: &Node) -> Outcome<Seconds> {
+    /// Records the node's view and the `lost` members, and returns the current time.
+    pub(super) fn update(&mut self, node: &Node, lost: &[Accusation]) -> Outcome<Seconds> {
         // Read first, so that a member that dies during this update is not taken to have left.
         let present = node.members()?;
-        let accused = node.accusations()?;
+        let mut accused = node.accusations()?;
+        accused.extend(lost.iter().filter(|dead| dead.age < DEATH_AGE_MAX).cloned());
         // A refuted suspicion resets the status age, but a member writes its version only once.
         let versions = node.get(Query::key("cluster:version").departed())?;
         let now = self.began.elapsed().as_secs_f64();

@@ -9,12 +9,17 @@ pub mod diagnosis;
 pub mod finding;
 mod history;
 mod identity;
+mod lost_members;
+mod lost_values;
 mod monitor;
 mod paths;
 pub mod probes;
+pub mod registry;
 mod replacements;
 mod replicas;
 mod restarts;
+pub mod services;
+mod versions;
 mod warnings;
 mod workload;
 

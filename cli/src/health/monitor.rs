@@ -8,19 +8,26 @@ use std::sync::Arc;
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
-use cluster_gossip::{Accusation, Cause, Config, Election, MemberStatus, Node, NodeState};
+use cluster_gossip::{Accusation, Cause, Config, Election, Member, MemberStatus, Node, NodeState};
 
 use super::abandoned::Abandoned;
 use super::candidates::election_time;
-use super::diagnosis::diagnose;
-use super::finding::{Finding, Severity, VISITS_MAX};
+use super::diagnosis::{REPAIR_NETWORK, diagnose};
+use super::finding::{Finding, Severity, VISITS_MAX, first_of};
 use super::history::History;
+use super::lost_members::LostMembers;
+use super::lost_values::LostValues;
 use super::probes::{self, Probes};
+use super::registry::{Registry, Verdict};
 use super::replacements::Replacements;
 use super::replicas::ROLLOUT_TIME;
 use super::restarts::Restarts;
+use super::services::{self, Service};
+use super::versions;
+use super::warnings::Published;
 use crate::failure::Outcome;
 use crate::options::Access;
+use crate::output::directory::Directory;
 use crate::session::access::Visitor;
 
 /// Time without progress after which a visit fails, unless `--timeout` is given. It is long enough
@@ -39,6 +46,7 @@ const DOWNLOAD_RATE: f64 = (1 << 20) as f64;
 struct Symptoms {
     is_connected: bool,
     accused: Vec<(String, MemberStatus, Cause)>,
+    lost: BTreeSet<String>,
 }
 
 /// The finding of an observer that no member serves.
@@ -55,8 +63,6 @@ pub struct Monitor {
     seeds: Vec<String>,
     /// The seeds that have been members. Losing one is normal during a rollout.
     proven_seeds: BTreeSet<String>,
-    /// Addresses beyond a partition. The cluster stops reporting them after `departed_grace`.
-    far_side: BTreeSet<String>,
     probes: Probes,
     probing: Option<JoinHandle<Outcome<Probes>>>,
     probed_at: Instant,
@@ -67,6 +73,10 @@ pub struct Monitor {
     history: History,
     replacements: Replacements,
     restarts: Restarts,
+    lost_members: LostMembers,
+    lost_values: LostValues,
+    registry: Registry,
+    services: BTreeMap<String, Service>,
 }
 
 impl Monitor {
@@ -79,7 +89,6 @@ impl Monitor {
             seeds: probes::seeds(&node, spare)?,
             node,
             proven_seeds: BTreeSet::new(),
-            far_side: BTreeSet::new(),
             probes: Probes::default(),
             probing: None,
             probed_at: Instant::now(),
@@ -90,6 +99,10 @@ impl Monitor {
             history: History::new(),
             replacements: Replacements::default(),
             restarts: Restarts::default(),
+            lost_members: LostMembers::default(),
+            lost_values: LostValues::default(),
+            registry: Registry::default(),
+            services: BTreeMap::new(),
         })
     }
 
@@ -98,10 +111,21 @@ impl Monitor {
         &self.elections
     }
 
+    /// The services by name. Empty while the cluster is unreachable.
+    pub fn services(&self) -> &BTreeMap<String, Service> {
+        &self.services
+    }
+
+    /// The dead members that are still reported, although the member list has dropped them.
+    pub fn lost_members(&self) -> Vec<Accusation> {
+        self.lost_members.list()
+    }
+
     /// The current findings, most severe first. Does not block. Call it about once a second.
     pub fn poll(&mut self) -> Outcome<Vec<Finding>> {
         let accused = self.node.accusations()?;
-        self.collect_probes(&accused);
+        self.collect_probes();
+        self.services.clear();
         let is_connected = self.node.state() == NodeState::Joined;
         let mut findings = if is_connected { self.examine(&accused)? } else { self.disconnected() };
         findings.sort_by_key(|finding| finding.severity);
@@ -119,37 +143,117 @@ impl Monitor {
         let grace =
             Config::parse_duration(&self.node.setting("departed_grace")?).unwrap_or_default();
         self.abandoned.update(&self.elections, grace);
-        let now = self.history.update(&self.node)?;
+        let members = self.node.members()?;
+        self.lost_members.update(&self.node, accused, &members)?;
+        let lost = self.lost_members.list();
+        let now = self.history.update(&self.node, &lost)?;
         self.history.prune(now, ROLLOUT_TIME);
         self.replacements.update(self.history.runs(), now);
-        let mut findings = diagnose(&self.node, &self.probes, &self.elections)?;
+        let mut dead = [accused, &lost].concat();
+        self.probes.sides.retain(|id, _| dead.iter().any(|each| each.member == *id));
+        dead.retain(|each| each.status == MemberStatus::Dead);
+        self.registry.update(&self.node, &members, &dead)?;
+
+        let mut findings = diagnose(&self.node, accused, &self.probes, &self.elections)?;
         for finding in &mut findings {
-            match finding.kind {
-                "crashed" | "unreachable" | "stalled" => self.review_death(finding, accused),
-                "seed" if self.proven_seeds.contains(&finding.subject) => {
+            let death = dead.iter().find(|death| death.member == finding.subject);
+            match (finding.kind, death) {
+                ("crashed" | "unreachable" | "stalled", Some(death)) => {
+                    self.review_death(finding, death)
+                }
+                ("seed", _) if self.proven_seeds.contains(&finding.subject) => {
                     finding.severity = Severity::Notice;
                 }
                 _ => {}
             }
         }
+        self.review_lost(&mut findings, &lost, &members);
+        let replaced = findings.iter().filter(|found| found.is_replaced);
+        let replaced: BTreeSet<&String> = replaced.map(|found| &found.subject).collect();
+        dead.retain(|death| !replaced.contains(&death.member));
+        self.services = services::count(&members, &dead, &self.registry);
+
         self.review_vacancies(&mut findings);
+        if let Ok(versions) = self.node.shared_versions() {
+            self.lost_values.update(versions, &members);
+            findings.extend(versions::skew(&self.node, &members)?);
+        }
+        let directory = Directory::read(&self.node)?.with_departed(&lost);
+        findings.extend(self.lost_values.finding());
+        findings.extend(self.registry.findings(&dead));
+        findings.extend(self.registry.suggestion(&self.node)?);
         findings.extend(self.abandoned.findings(grace));
-        findings.extend(self.restarts.update(&self.node.members()?));
+        findings.extend(self.restarts.update(&members));
+        findings.extend(Published::read(&self.node)?.plaintext(&directory));
         findings.extend(self.incomplete_view()?);
+        findings.iter_mut().for_each(|finding| name_culprit(finding, &directory));
         Ok(findings)
     }
 
-    /// Lowers the severity of a death that has been repaired.
-    fn review_death(&self, finding: &mut Finding, accused: &[Accusation]) {
-        if let Some(successor) = self.replacements.of(&finding.subject) {
-            let mut death = accused.iter().filter(|each| each.member == finding.subject);
-            (finding.severity, finding.title) =
-                if death.any(|each| self.replacements.is_crash_loop(each)) {
-                    (Severity::Warning, "Member keeps crashing")
-                } else {
-                    (Severity::Notice, "Dead member replaced")
-                };
-            finding.text += &format!(". Replaced by {successor}");
+    /// Adds the findings of the members that died more than `departed_grace` ago.
+    fn review_lost(
+        &mut self,
+        findings: &mut Vec<Finding>,
+        lost: &[Accusation],
+        members: &[Member],
+    ) {
+        for death in lost {
+            let address = death.address.to_string();
+            if findings.iter().any(|found| found.kind == "split" && found.subject == address) {
+                continue;
+            }
+            if let Some(side) = self.probes.sides.get(&death.member) {
+                findings.push(probes::split_brain(&address, side, members));
+                continue;
+            }
+            let mut finding = self.lost_members.finding(death);
+            let is_decided = match self.registry.verdict(death) {
+                // A member that may never have been listed is judged by its port first.
+                Some(Verdict::Dropped) => {
+                    self.registry.has_listed(death) || finding.severity != Severity::Problem
+                }
+                Some(_) => true,
+                None if self.registry.is_pending() => false,
+                None => self.replacements.of(&death.member).is_some(),
+            };
+            if is_decided {
+                self.review_death(&mut finding, death);
+            }
+            if finding.is_replaced {
+                self.lost_members.close(&death.member);
+            }
+            findings.push(finding);
+        }
+    }
+
+    /// Decides whether a death has been repaired: by the registry, or else by an estimate.
+    fn review_death(&self, finding: &mut Finding, death: &Accusation) {
+        let repair = match self.registry.verdict(death) {
+            Some(Verdict::Listed) => {
+                finding.severity = Severity::Problem;
+                finding.text += ". The registry still lists it";
+                finding.remedy = "Restart it, or repair its host or network. If it is gone for \
+                                  good, remove it from the registry."
+                    .into();
+                return;
+            }
+            Some(Verdict::Dropped) => {
+                Some(("Dead member removed", "The registry does not list it".to_owned()))
+            }
+            Some(Verdict::Replaced) => {
+                Some(("Dead member replaced", "A new member has its address".to_owned()))
+            }
+            None => {
+                let successor = self.replacements.of(&death.member);
+                successor.map(|label| ("Dead member replaced", format!("Replaced by {label}")))
+            }
+        };
+        if let Some((title, how)) = repair {
+            let is_loop = self.replacements.is_crash_loop(death);
+            finding.severity = if is_loop { Severity::Warning } else { Severity::Notice };
+            finding.title = if is_loop { "Member keeps crashing" } else { title };
+            finding.is_replaced = true;
+            finding.text += &format!(". {how}");
             finding.remedy = "Check its log to find out why it stopped.".into();
         } else if let Some((serving, desired)) = self.replacements.shrunk(&finding.subject) {
             (finding.severity, finding.title) = (Severity::Warning, "Fewer replicas after a crash");
@@ -198,7 +302,7 @@ impl Monitor {
         std::iter::once(unreachable_cluster(text)).chain(causes.cloned()).collect()
     }
 
-    fn collect_probes(&mut self, accused: &[Accusation]) {
+    fn collect_probes(&mut self) {
         if let Some(thread) = self.probing.take_if(|thread| thread.is_finished()) {
             self.probes = thread.join().ok().and_then(Result::ok).unwrap_or_default();
             self.probed_at = Instant::now();
@@ -206,11 +310,8 @@ impl Monitor {
             failed.retain(|found| found.kind == "split" || self.seeds.contains(&found.subject));
             let has_failed = |seed: &String| failed.iter().any(|found| found.subject == *seed);
             self.proven_seeds.extend(self.seeds.iter().filter(|seed| !has_failed(seed)).cloned());
-            self.far_side.retain(has_failed);
-            let running = self.probes.sides.values().take(VISITS_MAX);
-            self.far_side.extend(running.map(|side| side.address.to_string()));
+            self.lost_members.record_ports(&self.probes.ports);
         }
-        self.probes.sides.retain(|id, _| accused.iter().any(|each| each.member == *id));
     }
 
     fn probe_if_due(
@@ -219,25 +320,48 @@ impl Monitor {
         is_connected: bool,
         interval: Duration,
     ) -> Outcome {
+        let lost = self.lost_members.list();
         let symptom = |each: &Accusation| (each.member.clone(), each.status, each.cause);
-        let symptoms = Symptoms { is_connected, accused: accused.iter().map(symptom).collect() };
+        let symptoms = Symptoms {
+            is_connected,
+            accused: accused.iter().map(symptom).collect(),
+            lost: lost.iter().map(|death| death.member.clone()).collect(),
+        };
         let state_bytes = self.node.metrics()?.get("state_bytes").unwrap_or(0) as f64;
         let pause =
             Duration::from_secs_f64(self.probes.downloads as f64 * state_bytes / DOWNLOAD_RATE);
         let pause = if symptoms == self.probed_symptoms { pause.max(interval) } else { pause };
-        let mut targets: BTreeSet<String> = self.far_side.clone();
-        accused.iter().for_each(|each| _ = targets.remove(&each.address.to_string()));
+        // The other side of a long partition can only be found at these addresses.
+        let absent = lost.iter().map(|death| death.address);
+        let absent =
+            absent.chain(self.registry.missing(accused).into_iter().map(|gap| gap.address));
+        let mut targets: BTreeSet<String> =
+            absent.take(VISITS_MAX).map(|at| at.to_string()).collect();
         targets.extend(self.seeds.iter().cloned());
         if is_connected {
+            targets.remove(self.registry.name());
             // A seed that is in the member list needs no visit.
             self.node.members()?.iter().for_each(|m| _ = targets.remove(&m.address().to_string()));
             self.probes.seeds.retain(|finding| targets.contains(&finding.subject));
         }
         if self.probing.is_none() && self.probed_at.elapsed() >= pause {
             let (node, visitor) = (self.node.clone(), self.visitor.clone());
-            let run = move || Probes::run(&visitor, &node, &Vec::from_iter(targets));
+            let run = move || Probes::run(&visitor, &node, &Vec::from_iter(targets), &lost);
             (self.probing, self.probed_symptoms) = (Some(std::thread::spawn(run)), symptoms);
         }
         Ok(())
+    }
+}
+
+/// Replaces a member's ID by its name, and starts a partition's text with the smaller side.
+fn name_culprit(finding: &mut Finding, directory: &Directory) {
+    if let [_, larger] = finding.sides.as_slice() {
+        finding.text =
+            format!("{} cannot reach {}. {}", finding.culprit, first_of(larger), finding.text);
+        if finding.kind == "partition" {
+            finding.remedy = REPAIR_NETWORK.into();
+        }
+    } else if finding.is_about_member() {
+        finding.culprit = directory.display_name(&finding.culprit).to_owned();
     }
 }

@@ -8,7 +8,7 @@ use std::io::ErrorKind;
 use std::net::TcpStream;
 use std::time::Duration;
 
-use cluster_gossip::{Member, MemberStatus, Node, Value};
+use cluster_gossip::{Accusation, Cause, Member, MemberStatus, Node, Value};
 
 use super::finding::{Finding, VISITS_MAX, label, names};
 use crate::failure::Outcome;
@@ -83,13 +83,45 @@ fn is_closed(member: &Member) -> bool {
     })
 }
 
-/// The members for which `holds` is true. Tests all at once, because each test may wait.
+/// The result of a TCP connection to a dead member's address.
+#[derive(Clone, Copy, PartialEq)]
+pub enum Port {
+    Open,
+    /// The connection timed out.
+    Silent,
+    Closed,
+}
+
+/// Whether the process of a dead member may still exist. If not, an open port is another program's.
+pub(super) fn may_be_running(dead: &Accusation) -> bool {
+    !matches!(dead.cause, Cause::Refused | Cause::Replaced)
+}
+
+/// Connects to the dead members that may still be running.
+pub(super) fn ports(dead: &[Accusation]) -> BTreeMap<String, Port> {
+    let connect = |dead: &&Accusation| {
+        let port = match TcpStream::connect_timeout(&dead.address, CONNECT_TIMEOUT) {
+            Ok(_) => Port::Open,
+            Err(error) if error.kind() == ErrorKind::TimedOut => Port::Silent,
+            Err(_) => Port::Closed,
+        };
+        (dead.member.clone(), port)
+    };
+    let dead: Vec<&Accusation> = dead.iter().filter(|each| may_be_running(each)).collect();
+    dead.chunks(CONNECTS_MAX).flat_map(|some| in_parallel(some, connect)).collect()
+}
+
+/// The members for which `holds` is true.
 fn select<'a>(members: &[&'a Member], holds: impl Fn(&Member) -> bool + Sync) -> Vec<&'a Member> {
+    in_parallel(members, |&member| holds(member).then_some(member)).into_iter().flatten().collect()
+}
+
+/// Tests all items at once, because each test may wait.
+fn in_parallel<T: Sync, R: Send>(items: &[T], test: impl Fn(&T) -> R + Sync) -> Vec<R> {
     std::thread::scope(|scope| {
-        let holds = &holds;
-        let start = |&member: &&'a Member| scope.spawn(move || holds(member).then_some(member));
-        let tests: Vec<_> = members.iter().map(start).collect();
-        tests.into_iter().filter_map(|test| test.join().expect("a test does not panic")).collect()
+        let test = &test;
+        let tests: Vec<_> = items.iter().map(|item| scope.spawn(move || test(item))).collect();
+        tests.into_iter().map(|test| test.join().expect("a test does not panic")).collect()
     })
 }
 

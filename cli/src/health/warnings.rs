@@ -1,6 +1,7 @@
 //! What members report about themselves: their warnings, and that they are not synced.
 
 use std::collections::BTreeMap;
+use std::net::SocketAddr;
 use std::time::Duration;
 
 use cluster_gossip::{Entry, Member, MemberStatus, Node, Value};
@@ -22,8 +23,9 @@ const ABOUT_STRANGERS: [[&str; 3]; 6] = [
     ["cluster", "A node has the wrong cluster name",
      "Set the same `cluster` on the sender, or remove this cluster from its seeds."],
     ["key", "A node has the wrong encryption key",
-     "Give the sender the same `keys` and `cluster` as the members."],
-    ["plain", "A node has no encryption key", "Set `keys` and `seal` on the sender."],
+     "Give the sender the same `secret` or `keys`, and the same `cluster`, as the members."],
+    ["plain", "A node has no encryption key",
+     "Set `secret`, or `keys` and `seal`, on the sender."],
     ["sealed", "A node encrypts, but the cluster has no key",
      "Use the same `keys` and `seal` on the sender and on the members."],
     ["version", "A node runs an incompatible version", "Upgrade the older application."],
@@ -70,6 +72,9 @@ const ABOUT_MEMBERS: &[[&str; 3]] = &[
     ["test_cut", "Traffic is cut by a test setting", "Clear `test_cut` on these members."],
 ];
 
+/// The warnings whose message names the culprit, which is not the member that reports it.
+const ABOUT_OTHERS: [&str; 4] = ["registry", "replayed", "shared_value", "stalled_receiver"];
+
 /// The published messages by cause, each with the entry that carries it.
 pub(super) struct Published(BTreeMap<String, Vec<(String, Entry)>>);
 
@@ -95,6 +100,19 @@ impl Published {
         let (text, entry) = self.of("no_leader").find(|(text, _)| text.starts_with(&start))?;
         let (_, why) = text.split_once("cannot lead: ")?;
         Some(format!("{} cannot lead: {why}", directory.label(entry.member())))
+    }
+
+    /// The notice about members that accept plaintext from the network without having chosen to.
+    pub(super) fn plaintext(&self, directory: &Directory) -> Option<Finding> {
+        let open = self.of("plaintext").map(|(_, entry)| directory.display_name(entry.member()));
+        let open: Vec<&str> = open.collect();
+        let text = format!(
+            "{}: anyone who can reach the gossip port can join, read and write",
+            first_of(&open)
+        );
+        let remedy = "Set the same `secret` on all members, or `seal=off` to accept plaintext.";
+        let finding = Finding::new("plaintext", "Traffic is not encrypted", "", text, remedy);
+        (!open.is_empty()).then(|| finding.with_severity(Severity::Notice))
     }
 
     /// One finding for each distinct message.
@@ -125,13 +143,30 @@ impl Published {
                 let subject = if ABOUT_STRANGERS.contains(row) { "" } else { ids[0] };
                 // Members store a shared value as an entry with this prefix.
                 let text = text.replace("\"cluster:=", "the shared value \"");
-                let text = format!("{who} reports: {text}");
                 let finding = Finding::new(kind, title, subject, text, remedy);
-                findings.push(finding.with_severity(Severity::Warning));
+                findings.push(attribute(finding, &who).with_severity(Severity::Warning));
             }
         }
         findings
     }
+}
+
+/// Adds the reporters to a published warning, so that its text starts with the culprit.
+fn attribute(mut finding: Finding, reporters: &str) -> Finding {
+    let message = std::mem::take(&mut finding.text);
+    if !finding.subject.is_empty() && !ABOUT_OTHERS.contains(&finding.kind) {
+        finding.text = format!("{reporters} reports: {message}");
+        return finding;
+    }
+    finding.text = format!("{message} (reported by {reporters})");
+    let mut words = message.split([' ', ',', ';']).map(|word| word.trim_end_matches([':', '.']));
+    let address = words.find(|word| word.parse::<SocketAddr>().is_ok());
+    let member = message.strip_prefix("member ").and_then(|rest| rest.split(' ').next());
+    let culprit = address.or(member).or_else(|| message.split('"').nth(1)).unwrap_or_default();
+    if finding.subject.is_empty() && address.is_some() && !message.starts_with(culprit) {
+        finding.text = format!("{culprit} cannot join: {}", finding.text);
+    }
+    finding.with_culprit(culprit)
 }
 
 /// Members that have joined, but do not get the cluster's state.

@@ -52,7 +52,7 @@ pub(super) fn revision(name: &str) -> Option<&str> {
 }
 
 /// The part of a name that survives a restart: no process ID or generated pod suffix.
-fn stem(name: &str) -> &str {
+pub(super) fn stem(name: &str) -> &str {
     let is_generated =
         |part: &str| part.len() >= 5 && part.chars().all(|c| POD_ALPHABET.contains(c));
     let process = name.rsplit_once('/').filter(|(_, pid)| pid.parse::<u32>().is_ok());

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::ops::Bound::{Excluded, Unbounded};
 
-use cluster_gossip::{Event, Member, MemberStatus, Node};
+use cluster_gossip::{Accusation, Event, Member, MemberStatus, Node};
 
 use crate::failure::{Failure, Outcome};
 use crate::output::text::{escape, fits};
@@ -90,6 +90,16 @@ impl Directory {
             directory.add(&ban.member, &name, MemberStatus::Banned, address);
         }
         Ok(directory)
+    }
+
+    /// Adds members that the member list no longer has.
+    pub fn with_departed(mut self, departed: &[Accusation]) -> Directory {
+        for each in departed {
+            if !self.has(&each.member) {
+                self.add(&each.member, &each.name, each.status, Some(each.address));
+            }
+        }
+        self
     }
 
     fn add(&mut self, id: &str, name: &str, status: MemberStatus, address: Option<SocketAddr>) {

@@ -37,7 +37,7 @@ pub fn now() -> String {
     timestamp(SystemTime::now())
 }
 
-fn timestamp(time: SystemTime) -> String {
+pub fn timestamp(time: SystemTime) -> String {
     // The format has no earlier times.
     humantime::format_rfc3339_millis(time.max(UNIX_EPOCH)).to_string()
 }

@@ -9,7 +9,7 @@ use cluster_gossip::{Entry, Member, MemberStatus, Node, Query, Result, Value};
 const KEY: &str = "cluster:version";
 
 /// Age at which a member's version has arrived, even if joining members have delayed it.
-const PUBLISHED_WITHIN: Duration = Duration::from_secs(7);
+pub const PUBLISHED_WITHIN: Duration = Duration::from_secs(7);
 
 /// Maximum wait for versions. A member publishes within a second once all members are synced.
 const WAIT_MAX: Duration = Duration::from_secs(2);

@@ -5,7 +5,7 @@ use std::time::Instant;
 
 use axum::Router;
 use axum::extract::{Query, State};
-use axum::http::{StatusCode, header};
+use axum::http::StatusCode;
 use axum::response::IntoResponse;
 use axum::routing::get;
 use cluster_gossip::{Entry, NodeState};
@@ -21,7 +21,7 @@ use crate::health::{Finding, Severity};
 use crate::output::directory::Directory;
 use crate::output::elections;
 use crate::output::events;
-use crate::output::text::{clip, escape_metrics};
+use crate::output::text::clip;
 use crate::output::{accusation_json, ban_json, entry_json, show};
 
 /// Maximum number of entries in one answer, unless the request has a limit.
@@ -33,7 +33,6 @@ const TEXT_MAX: usize = 1000;
 /// The routes that need a connection.
 pub fn routes() -> Router<Connection> {
     Router::new()
-        .route("/metrics", get(metrics))
         .route("/healthz", get(health))
         .route("/api/cluster", get(cluster))
         .route("/api/members", get(members))
@@ -60,11 +59,6 @@ pub async fn diagnosis(State(connection): State<Connection>) -> Answer<Json> {
     };
     let rows = Vec::from_iter(findings.iter().map(row));
     Ok(Json(json!({ "cluster": cluster, "status": status, "findings": rows })))
-}
-
-async fn metrics(State(site): State<Arc<Site>>) -> Answer<impl IntoResponse> {
-    let kind = "text/plain; version=0.0.4; charset=utf-8";
-    Ok(([(header::CONTENT_TYPE, kind)], escape_metrics(&site.node.metrics()?.to_string())))
 }
 
 /// Succeeds while the observer is connected to the cluster.

@@ -56,6 +56,11 @@ impl Connection {
         Ok(connection)
     }
 
+    /// `None` until the first connection.
+    pub fn site(&self) -> Option<&Arc<Site>> {
+        self.site.get()
+    }
+
     /// The cluster's name, which is empty until the first connection, and its findings.
     pub fn health(&self) -> cluster_gossip::Result<(String, Vec<Finding>)> {
         if let Some(site) = self.site.get() {

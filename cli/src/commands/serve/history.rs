@@ -58,7 +58,10 @@ impl History {
             })
         };
         let mut before = std::mem::take(&mut self.findings);
-        for finding in findings.iter().filter(|finding| finding.severity != Severity::Notice) {
+        // A death that has only become old must not be logged as cleared.
+        let is_logged =
+            |found: &&Finding| found.severity != Severity::Notice || found.kind == "lost";
+        for finding in findings.iter().filter(is_logged) {
             let key = (finding.kind, finding.subject.clone());
             if before.remove(&key).is_none() && !self.findings.contains_key(&key) {
                 self.push(row(json!(finding.severity), finding));

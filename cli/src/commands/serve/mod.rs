@@ -2,8 +2,12 @@
 
 mod api;
 mod assets;
+mod changes;
 mod connection;
+mod guard;
 mod history;
+mod metrics;
+mod options;
 mod paging;
 mod response;
 mod site;
@@ -11,16 +15,11 @@ mod spread;
 mod values;
 mod views;
 
-use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 
 use axum::Router;
-use axum::extract::Request;
-use axum::http::uri::Authority;
-use axum::http::{StatusCode, header};
-use axum::middleware::{Next, from_fn, from_fn_with_state};
-use axum::response::{IntoResponse, Response};
+use axum::middleware::from_fn_with_state;
 use axum::routing::get;
 use serde_json::json;
 use signal_hook::consts::{SIGINT, SIGTERM};
@@ -29,22 +28,26 @@ use crate::failure::{Failure, Outcome};
 use crate::options::Options;
 use crate::output::Output;
 use connection::{Connection, require_site};
+use guard::Guard;
+pub use options::Server;
 
 /// Maximum number of views that are computed at once. Each may hold a list of all entries.
 const VIEW_THREADS: usize = 4;
 
 /// Serves until a signal arrives.
-pub fn serve(options: &Options, out: &mut Output, listen: SocketAddr, retry: bool) -> Outcome {
+pub fn serve(options: &Options, out: &mut Output, server: &Server) -> Outcome {
+    let guard = Guard::new(server)?;
+    let listen = server.listen;
     // An observer need not leave. As the first process of a container, this one would ignore the
     // signals without a handler.
     for signal in [SIGINT, SIGTERM] {
         let is_on = Arc::new(AtomicBool::new(true));
         signal_hook::flag::register_conditional_shutdown(signal, 0, is_on).map_err(other)?;
     }
-    let connect = if retry { Connection::retry } else { Connection::open };
+    let connect = if server.retry { Connection::retry } else { Connection::open };
     let connection = connect(&options.access)?;
     let runtime = tokio::runtime::Builder::new_current_thread()
-        .enable_io()
+        .enable_all()
         .max_blocking_threads(VIEW_THREADS)
         .build();
     runtime.map_err(other)?.block_on(async {
@@ -53,7 +56,7 @@ pub fn serve(options: &Options, out: &mut Output, listen: SocketAddr, retry: boo
         let address = listener.local_addr().map_err(other)?;
         let url = format!("http://{address}");
         out.result(&url, &json!({ "url": url }))?;
-        axum::serve(listener, router(connection, address.ip())).await.map_err(other)
+        axum::serve(listener, router(connection, guard)).await.map_err(other)
     })
 }
 
@@ -61,26 +64,13 @@ fn other(error: std::io::Error) -> Failure {
     Failure::Other(error.to_string())
 }
 
-fn router(connection: Connection, address: IpAddr) -> Router {
-    let router = api::routes()
+fn router(connection: Connection, guard: Guard) -> Router {
+    api::routes()
         .merge(views::routes())
         .route_layer(from_fn_with_state(connection.clone(), require_site))
         .route("/api/health", get(api::diagnosis))
+        .route("/metrics", get(metrics::scrape))
         .merge(assets::routes())
-        .with_state(connection);
-    if address.is_loopback() { router.layer(from_fn(only_local_names)) } else { router }
-}
-
-/// Refuses requests for the name of another host. Otherwise, a page of a stranger could point its
-/// own name at this machine, and read the answers in the browser of the user.
-async fn only_local_names(request: Request, next: Next) -> Response {
-    let host = request.headers().get(header::HOST).and_then(|host| host.to_str().ok());
-    let host = host.and_then(|host| host.parse::<Authority>().ok());
-    let name = host.as_ref().map_or("", |host| host.host().trim_matches(['[', ']']));
-    if name == "localhost" || name.parse().is_ok_and(|ip: IpAddr| ip.is_loopback()) {
-        return next.run(request).await;
-    }
-    let text =
-        format!("{name:?} is not a loopback address. Use --listen to serve other addresses.\n");
-    (StatusCode::FORBIDDEN, text).into_response()
+        .with_state(connection)
+        .layer(from_fn_with_state(Arc::new(guard), guard::admit))
 }

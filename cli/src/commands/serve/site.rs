@@ -1,16 +1,21 @@
 //! The state that all requests read, and the threads that keep it current.
 
+use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-use cluster_gossip::{Changes, Event, Node};
+use cluster_gossip::{Accusation, Changes, Event, Filter, Node};
 
+use super::changes::SharedChanges;
 use super::history::History;
 use super::spread::Spread;
 use crate::failure::Outcome;
 use crate::health::activity::Activity;
+use crate::health::candidates::or_empty;
+use crate::health::services::Service;
 use crate::health::{Finding, Monitor};
 use crate::options::Access;
+use crate::output::age;
 use crate::session::access::observer_and_spare;
 
 const DIAGNOSIS_INTERVAL: Duration = Duration::from_secs(1);
@@ -21,6 +26,9 @@ pub struct Site {
     spread: Mutex<Spread>,
     history: Mutex<History>,
     findings: Mutex<Vec<Finding>>,
+    services: Mutex<BTreeMap<String, Service>>,
+    lost_members: Mutex<Vec<Accusation>>,
+    shared_changes: Mutex<SharedChanges>,
 }
 
 impl Site {
@@ -34,7 +42,11 @@ impl Site {
             spread: Mutex::new(Spread::new(Instant::now())),
             history: Mutex::default(),
             findings: Mutex::default(),
+            services: Mutex::default(),
+            lost_members: Mutex::default(),
+            shared_changes: Mutex::default(),
         });
+        site.follow_shared()?;
         let mut monitor = Monitor::new(access, site.node.clone(), spare.as_deref())?;
         site.diagnose(&mut monitor);
         let (follower, examiner) = (site.clone(), site.clone());
@@ -65,6 +77,33 @@ impl Site {
         lock(&self.findings).clone()
     }
 
+    pub fn services(&self) -> BTreeMap<String, Service> {
+        lock(&self.services).clone()
+    }
+
+    /// The dead members that are still reported, although the member list has dropped them.
+    pub fn lost_members(&self) -> Vec<Accusation> {
+        lock(&self.lost_members).clone()
+    }
+
+    pub fn shared_changes(&self) -> MutexGuard<'_, SharedChanges> {
+        lock(&self.shared_changes)
+    }
+
+    fn follow_shared(self: &Arc<Site>) -> Outcome {
+        let mut versions = or_empty(self.node.shared_versions())?;
+        versions.sort_by_key(age);
+        versions.iter().rev().for_each(|version| self.shared_changes().add(version));
+        let events = self.node.changes(Filter::shared().initial())?;
+        let site = self.clone();
+        std::thread::spawn(move || {
+            for entry in events.filter_map(|event| event.entry().cloned()) {
+                site.shared_changes().add(&entry);
+            }
+        });
+        Ok(())
+    }
+
     fn follow(&self, changes: Changes) {
         for event in changes {
             match &event {
@@ -84,6 +123,10 @@ impl Site {
         });
         self.history().track_findings(&findings);
         self.history().track_leaders(monitor.elections());
+        // A failed node is already among the findings.
+        let _ = self.shared_changes().name_writers(&self.node);
+        lock(&self.services).clone_from(monitor.services());
+        *lock(&self.lost_members) = monitor.lost_members();
         *lock(&self.findings) = findings;
     }
 }

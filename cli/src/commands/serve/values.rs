@@ -6,10 +6,12 @@ use std::time::{Duration, Instant};
 use cluster_gossip::{Entry, Event, EventKinds, Filter, Query, Value as Stored};
 use serde_json::{Value, json};
 
+use super::changes::Change;
 use super::paging::{Params, Rank};
 use super::response::Answer;
 use super::site::Site;
 use crate::output::directory::Directory;
+use crate::output::events::timestamp;
 use crate::output::text::clip;
 use crate::output::{age, show, type_word};
 
@@ -31,6 +33,28 @@ pub fn shared(site: &Site, params: &Params) -> Answer<Value> {
         None => site.node.get_shared_prefix("")?,
     };
     page(site, params, values, params.key.is_some())
+}
+
+/// The recent changes of one shared value, or the last change of each.
+pub fn changes(site: &Site, params: &Params) -> Answer<Value> {
+    let directory = Directory::read(&site.node)?;
+    let changes = site.shared_changes();
+    let row = |change: &Change| {
+        let writer = change.writer.as_deref();
+        json!({
+            "id": change.id,
+            "key": change.key,
+            "action": change.action,
+            "text": change.text,
+            "time": timestamp(change.time),
+            "age": change.time.elapsed().unwrap_or_default().as_secs_f64(),
+            "member": writer,
+            "name": writer.map(|id| changes.writer_name(id).unwrap_or(directory.display_name(id))),
+            "known": writer.is_some_and(|id| directory.has(id)),
+        })
+    };
+    let rows = changes.list(params.key.as_deref()).into_iter().map(row).collect();
+    Ok(params.page_of_json(rows, "key"))
 }
 
 pub fn messages(site: &Site, params: &Params) -> Answer<Value> {
@@ -92,6 +116,11 @@ fn page(site: &Site, params: &Params, entries: Vec<Entry>, is_detail: bool) -> A
     Ok(params.page(entries, searchable, rank, |entry| {
         let mut row = row(&directory, entry, if is_detail { DETAIL_MAX } else { PREVIEW_MAX });
         row["rate"] = site.activity().rate(entry, now).into();
+        if !directory.has(entry.member())
+            && let Some(name) = site.shared_changes().writer_name(entry.member())
+        {
+            row["name"] = name.into();
+        }
         row
     }))
 }

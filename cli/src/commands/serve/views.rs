@@ -17,7 +17,7 @@ use super::response::{Answer, Json, Refusal};
 use super::site::Site;
 use super::values;
 use crate::commands::members::{Listed, list};
-use crate::health::{Finding, Severity};
+use crate::health::{Finding, services};
 use crate::output::directory::Directory;
 use crate::output::elections::{options_text, rules_text};
 
@@ -41,6 +41,7 @@ async fn view(
         "members" => Ok(params.page_of_json(members(&site)?, "member")),
         "entries" => values::entries(&site, &params),
         "shared" => values::shared(&site, &params),
+        "changes" => values::changes(&site, &params),
         "journals" => values::journals(&site, &params),
         "messages" => values::messages(&site, &params),
         "elections" => elections(&site, &params),
@@ -57,7 +58,7 @@ async fn view(
 
 fn overview(site: &Site) -> Answer<Value> {
     let brief = |row: &Value| -> Value {
-        ["member", "name", "status", "zone"]
+        ["member", "name", "status", "zone", "service"]
             .map(|key| (key, row[key].clone()))
             .into_iter()
             .collect()
@@ -72,6 +73,7 @@ fn overview(site: &Site) -> Answer<Value> {
     let events: Vec<Value> = site.history().rows().take(RECENT_EVENTS).collect();
     Ok(json!({
         "members": members,
+        "services": site.services(),
         "entries": entries,
         "shared": shared,
         "elections": elections.map(|all| all.len()),
@@ -82,9 +84,15 @@ fn overview(site: &Site) -> Answer<Value> {
 }
 
 fn members(site: &Site) -> Answer<Vec<Value>> {
-    let (directory, present) = (Directory::read(&site.node)?, site.node.members()?);
+    let directory = Directory::read(&site.node)?;
+    let mut lost = site.lost_members();
+    lost.retain(|death| !directory.has(&death.member));
+    let directory = directory.with_departed(&lost);
+    let mut listed = list(&site.node)?;
+    listed.extend(lost.into_iter().map(Listed::from));
+    let present = site.node.members()?;
     let present: BTreeMap<_, _> = present.iter().map(|member| (member.id(), member)).collect();
-    let (findings, listed) = (site.findings(), list(&site.node)?);
+    let findings = site.findings();
     // The most severe finding of a member is inserted last.
     let findings = findings.iter().rev().filter(|finding| finding.is_about_member());
     let findings: BTreeMap<_, _> = findings.map(|found| (&found.subject, found)).collect();
@@ -93,7 +101,7 @@ fn members(site: &Site) -> Answer<Vec<Value>> {
     let rates = activity.member_rates(Instant::now());
     let row = |member: &Listed| {
         let (live, finding) = (present.get(&*member.id), findings.get(&member.id));
-        let is_replaced = finding.is_some_and(|found| found.severity == Severity::Notice);
+        let is_replaced = finding.is_some_and(|found| found.is_replaced);
         let status = match member.status {
             status if is_stale && status.is_present() => "unknown",
             MemberStatus::Alive if live.is_some_and(|live| !live.is_synced()) => "joining",
@@ -110,6 +118,7 @@ fn members(site: &Site) -> Answer<Vec<Value>> {
             "finding": finding.filter(|_| !is_replaced).map(|found| found.title),
             "since": member.since.filter(|_| status != "unknown").map(|age| age.as_secs_f64()),
             "address": member.address,
+            "service": services::name(&member.name, &member.tags),
             "zone": member.tags.get("zone"),
             "tags": tags.collect::<Vec<_>>(),
             "version": member.version,

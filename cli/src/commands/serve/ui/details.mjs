@@ -98,9 +98,13 @@ export function member(context, [id]) {
 export function shared(context, path) {
   // A typed URL has plain slashes in the key.
   const key = path.join("/");
-  return single(context.rows("shared", { key }), key, (row) =>
-    value(row, { Writer: memberLink(row) }),
-  );
+  const columns = lists.changes.columns.filter(([heading]) => heading !== "Key");
+  return [
+    ...single(context.rows("shared", { key }), key, (row) =>
+      value(row, { Writer: memberLink(row) }),
+    ),
+    table(context, { ...lists.changes, columns }, { key }),
+  ];
 }
 
 /** @type {Detail} */

@@ -16,8 +16,8 @@ const UNITS = [
 
 const TONES = Object.entries({
   good: ["healthy", "alive", "joined", "elected", "leader", "cleared", "unbanned"],
-  warn: ["degraded", "warning", "suspect", "joining", "refused"],
-  bad: ["unhealthy", "problem", "dead", "banned", "no leader"],
+  warn: ["degraded", "warning", "suspect", "joining", "refused", "rolled back"],
+  bad: ["unhealthy", "problem", "dead", "banned", "no leader", "lost"],
 });
 
 const JSON_TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"?|\[\s*\]|\{\s*\}|[[\]{},:]|[^\s"[\]{},:]+/g;

@@ -1,11 +1,15 @@
 // The health headline, and the findings with their remedies.
 
+/** @import { Content } from "./dom.mjs" */
 /** @import { Finding, Health } from "./types" */
 import { h } from "./dom.mjs";
-import { badge, icon, link, number, plural, tone } from "./format.mjs";
+import { badge, chips, icon, link, number, plural, tone } from "./format.mjs";
 
 /** Further findings of a kind are collapsed, so that a mass failure does not hide other kinds. */
 const EXPANDED_MAX = 3;
+
+/** Number of members that are named on each side of a partition. */
+const SIDE_NAMES_MAX = 12;
 
 const HEADLINES = {
   healthy: ["Healthy", "M5 12.5l4.5 4.5L19 7.5"],
@@ -24,14 +28,15 @@ function summary({ cluster, status, findings }) {
   return [...(status === "healthy" ? ["No problems found"] : []), ...counts].join(", ");
 }
 
-/** @param {Health} health */
-export function headline(health) {
+/** @param {Health} health @param {Content} details */
+export function headline(health, details) {
   const [title, symbol] = HEADLINES[health.status];
   return h(
     `div.headline.${tone(health.status)}`,
     {},
     icon(symbol),
     h("div", {}, h("h1", {}, title), h("p", {}, summary(health))),
+    details,
   );
 }
 
@@ -56,12 +61,23 @@ export const subjectLinks = ({ member, election }) => [
   election && link(["elections", election], "View election"),
 ];
 
+/** @param {string[]} names @param {number} index */
+function side(names, index) {
+  const more = names.length - SIDE_NAMES_MAX;
+  return h(
+    "div.side",
+    {},
+    h("h3", {}, `${index ? "Other side" : "Cut off"}: ${plural(names.length, "member")}`),
+    chips([...names.slice(0, SIDE_NAMES_MAX), ...(more > 0 ? [`${number(more)} more`] : [])]),
+  );
+}
+
 /** One card for all findings with the same title and remedy. @param {Finding[]} findings */
 export function findingCards(findings, hasLinks = true) {
   /** @type {Map<string, Finding[]>} */
   const groups = new Map();
   for (const finding of findings) {
-    const key = finding.severity + finding.title + finding.remedy;
+    const key = finding.severity + finding.title + finding.remedy + finding.sides;
     if (!groups.get(key)?.push(finding)) groups.set(key, [finding]);
   }
   const item = (/** @type {Finding} */ finding) =>
@@ -73,18 +89,27 @@ export function findingCards(findings, hasLinks = true) {
       hasLinks && subjectLinks(finding),
     );
   return [...groups].map(([key, group]) => {
-    const [{ severity, title, remedy }] = group;
-    const rest = group.slice(EXPANDED_MAX);
+    const [{ severity, title, remedy, sides }] = group;
+    const expanded = sides ? 0 : EXPANDED_MAX;
+    const rest = group.slice(expanded);
     return h(
       `article.card.finding.${tone(severity)}`,
       { key },
-      h("h2", {}, title, group.length > 1 && ` (${number(group.length)})`, badge(severity)),
-      h("ul", {}, group.slice(0, EXPANDED_MAX).map(item)),
+      h(
+        "h2",
+        {},
+        title,
+        !sides && group.length > 1 && ` (${number(group.length)})`,
+        badge(severity),
+      ),
+      sides
+        ? h("div.groups", {}, sides.map(side))
+        : h("ul", {}, group.slice(0, expanded).map(item)),
       rest.length > 0 &&
         h(
           "details",
           {},
-          h("summary", {}, `${number(rest.length)} more`),
+          h("summary", {}, sides ? "Details" : `${number(rest.length)} more`),
           h("ul", {}, rest.map(item)),
         ),
       h("p.remedy", {}, h("strong", {}, "What to do: "), withCode(remedy)),

@@ -67,6 +67,31 @@ export const shared = {
   ],
 };
 
+/** @type {Table<"changes">} */
+export const changes = {
+  view: "changes",
+  title: "Recent changes",
+  empty: "No changes are known.",
+  sort: "-id",
+  key: (row) => `${row.id}`,
+  columns: [
+    ["Key", "key", (row) => link(["changes", row.key], row.key), "name"],
+    [
+      "Time",
+      "id",
+      (row) => [new Date(row.time).toLocaleString(), h("small", {}, `${duration(row.age)} ago`)],
+    ],
+    ["Change", "action", (row) => badge(row.action)],
+    ["Value", "text", (row) => h("code", {}, row.text), "wide"],
+    [
+      "Writer",
+      "name",
+      ({ member, name, known }) => (member && name ? memberLink({ member, name, known }) : NONE),
+      "name",
+    ],
+  ],
+};
+
 /** @type {Table<"entries">} */
 export const entries = {
   view: "entries",

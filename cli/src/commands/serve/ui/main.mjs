@@ -19,6 +19,7 @@ const TIMEOUT_MS = 5000;
 const SECTIONS = [
   [lists.members, details.member, "M4 4h16v6H4zM4 14h16v6H4zM7.5 7h.01M7.5 17h.01"],
   [lists.shared, details.shared, "M5 21V4h14l-3 4.5 3 4.5H5"],
+  [lists.changes, details.shared, "M4 20h4L19 9l-4-4L4 16zM13 7l4 4"],
   [lists.entries, details.entry, "M4 5h16v14H4zM4 10h16M10 5v14"],
   [lists.journals, details.journal, "M5 3h14v18H5zM9 8h6M9 12h6M9 16h3"],
   [lists.elections, details.election, "M5 18L3 7l5.5 4L12 5l3.5 6L21 7l-2 11z"],

@@ -1,6 +1,6 @@
 // The first screen: is the cluster healthy, and if not, why?
 
-/** @import { Context, MemberBrief, Overview } from "./types" */
+/** @import { Context, Finding, MemberBrief, Overview, Service } from "./types" */
 import { h } from "./dom.mjs";
 import { badge, duration, link, number, tone } from "./format.mjs";
 import { findingCards, headline } from "./health.mjs";
@@ -8,24 +8,29 @@ import { href } from "./route.mjs";
 
 /** A larger cluster is drawn as squares without names. */
 const NAMED_MEMBERS_MAX = 24;
+const HEADLINE_SERVICES_MAX = 6;
 
 /** @param {Context} context */
 export function overview(context) {
   const { data } = context.overview();
   return [
-    headline(context.health),
+    headline(context.health, data && shortServices(data)),
     ...findingCards(context.health.findings),
+    data && serviceMap(data, context.health.findings),
     data && tiles(data),
-    data && memberMap(data.members.filter(({ status }) => !["left", "replaced"].includes(status))),
     data && h("div.columns", {}, recentEvents(data), propagation(data)),
   ];
 }
 
 /** @param {Overview} data */
-function tiles({ members, entries, shared, elections, leaders }) {
+function tiles({ members, services, entries, shared, elections, leaders }) {
+  const statuses = [
+    ...members.map(({ status }) => status),
+    ...Object.values(services).flatMap(({ missing }) => missing.map(() => "missing")),
+  ];
   const count = (/** @type {string} */ wanted) =>
-    members.filter(({ status }) => status === wanted).length;
-  const others = ["dead", "suspect", "banned", "joining", "unknown"].filter(count);
+    statuses.filter((status) => status === wanted).length;
+  const others = ["dead", "missing", "suspect", "banned", "joining", "unknown"].filter(count);
   /** @type {(view: string, name: string, figure: number | null, note: string) => ReturnType<h>} */
   const tile = (view, name, figure, note) =>
     h(
@@ -56,13 +61,38 @@ function tiles({ members, entries, shared, elections, leaders }) {
   );
 }
 
-/** Groups the members by zone, which makes a zone outage obvious. @param {MemberBrief[]} members */
-function memberMap(members) {
-  const cell = (/** @type {MemberBrief} */ { member, name, status }) => {
+/** @param {Service} [service] */
+const isShort = (service) => service !== undefined && service.alive < service.expected;
+
+/** Stale data has no counts. @param {string} name @param {Service} [service] */
+const serviceTitle = (name, service) =>
+  service ? `${name}: ${number(service.alive)} of ${number(service.expected)}` : name;
+
+/** Stays in sight if findings fill the screen. @param {Overview} data */
+function shortServices({ services }) {
+  const short = Object.entries(services).filter(([, service]) => isShort(service));
+  const badges = short
+    .slice(0, HEADLINE_SERVICES_MAX)
+    .map(([name, service]) => h("span.badge.bad", { key: name }, serviceTitle(name, service)));
+  return h("div.chips", {}, badges);
+}
+
+/**
+ * Groups the members by service, starting with the services that lack members.
+ * @param {Overview} data
+ * @param {Finding[]} findings
+ */
+function serviceMap(data, findings) {
+  const running = new Set(findings.flatMap(({ sides }) => sides?.flat() ?? []));
+  const services = new Map(Object.entries(data.services));
+  const members = data.members.filter(({ status }) => !["left", "replaced"].includes(status));
+  // This order makes a zone outage obvious.
+  members.sort((a, b) => (a.zone ?? "").localeCompare(b.zone ?? ""));
+  const cell = (/** @type {MemberBrief} */ { member, name, status, zone }) => {
     const attributes = {
       key: member,
       href: href(["members", member]),
-      title: `${name}: ${status}`,
+      title: `${name}${zone ? ` in ${zone}` : ""}: ${status}`,
     };
     // Keyboard users reach the members of a large cluster through the table instead.
     return members.length > NAMED_MEMBERS_MAX
@@ -71,18 +101,30 @@ function memberMap(members) {
           `a.node.${tone(status)}`,
           { ...attributes, tabindex: null },
           name,
-          status !== "alive" && ` (${status})`,
+          status !== "alive" &&
+            ` (${status === "dead" && running.has(name) ? "partitioned" : status})`,
+          zone && h("small", {}, zone),
         );
   };
-  const zones = [...new Set(members.map(({ zone }) => zone))].sort();
-  const group = (/** @type {string | null} */ zone) =>
+  const absent = (/** @type {string} */ address) =>
+    members.length > NAMED_MEMBERS_MAX
+      ? h("span.square.bad", { key: address, title: `${address}: missing` })
+      : h("span.node.bad", { key: address }, `${address} (missing)`);
+  const names = [...new Set([...services.keys(), ...members.map(({ service }) => service)])].sort();
+  names.sort((a, b) => Number(isShort(services.get(b))) - Number(isShort(services.get(a))));
+  const group = (/** @type {string} */ name) =>
     h(
-      "div",
-      { key: zone },
-      (zone || zones.length > 1) && h("h3", {}, zone ?? "No zone"),
-      h("div.map", {}, members.filter((member) => member.zone === zone).map(cell)),
+      isShort(services.get(name)) ? "div.service.short" : "div.service",
+      { key: name },
+      h("h3", {}, serviceTitle(name, services.get(name))),
+      h(
+        "div.map",
+        {},
+        members.filter(({ service }) => service === name).map(cell),
+        services.get(name)?.missing.map(absent),
+      ),
     );
-  return h("section.card", {}, h("h2", {}, "Members"), h("div.zones", {}, zones.map(group)));
+  return h("section.card", {}, h("h2", {}, "Services"), h("div.groups", {}, names.map(group)));
 }
 
 /** @param {Overview} data */

@@ -5,6 +5,8 @@ export interface Finding {
   title: string;
   text: string;
   remedy: string;
+  /** The member names on each side of a partition, the smaller side first. */
+  sides?: string[][];
   member?: string | null;
   election?: string | null;
 }
@@ -25,6 +27,7 @@ export interface MemberRef {
 export interface MemberBrief extends MemberRef {
   status: string;
   zone: string | null;
+  service: string;
 }
 
 export interface Member extends MemberBrief {
@@ -48,6 +51,21 @@ export interface Entry extends MemberRef {
   ttl: number | null;
   seq: string;
   rate: number;
+}
+
+export interface Change extends Pick<Election, "key" | "member" | "name"> {
+  id: number;
+  action: string;
+  text: string;
+  time: string;
+  age: number;
+  known: boolean;
+}
+
+export interface Service {
+  alive: number;
+  expected: number;
+  missing: string[];
 }
 
 export interface Election {
@@ -76,6 +94,7 @@ export interface Rows {
   members: Member;
   entries: Entry;
   shared: Entry;
+  changes: Change;
   journals: Entry & { count: number };
   messages: Entry;
   elections: Election;
@@ -95,6 +114,7 @@ export interface Page<Row> {
 
 export interface Overview {
   members: MemberBrief[];
+  services: Record<string, Service>;
   entries: number | null;
   shared: number | null;
   elections: number | null;

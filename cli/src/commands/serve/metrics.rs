@@ -1,0 +1,68 @@
+//! `/metrics`: the observer's metrics, and what the overview shows, so that alerts see it too.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use axum::extract::State;
+use axum::response::Response;
+
+use super::connection::Connection;
+use super::response::Answer;
+use crate::commands::common::exporter::metrics_response;
+use crate::health::{Finding, Severity};
+
+/// Maximum number of series per kind and level, so that a mass failure does not flood Prometheus.
+const SERIES_MAX: usize = 32;
+
+/// Also responds before the first connection, because an unreachable cluster is a finding.
+pub async fn scrape(State(connection): State<Connection>) -> Answer<Response> {
+    let mut text = String::new();
+    if let Some(site) = connection.site() {
+        text += &site.node.metrics()?.to_string();
+        let services = site.services();
+        let alive = services.iter().map(|(name, each)| (label("service", name), each.alive));
+        text += &gauge("service_members", "Members of a service that are alive and synced", alive);
+        let expected = services.iter().map(|(name, each)| (label("service", name), each.expected));
+        text += &gauge("service_members_expected", "Members that a service should have", expected);
+    }
+    text += &of_findings(&connection.health()?.1);
+    Ok(metrics_response(&text))
+}
+
+/// The severity's label is `level`, because alert rules set `severity`.
+fn of_findings(findings: &[Finding]) -> String {
+    let levels = [
+        (Severity::Problem, "problem"),
+        (Severity::Warning, "warning"),
+        (Severity::Notice, "notice"),
+    ];
+    let mut counts = Vec::new();
+    let mut series = BTreeMap::<_, BTreeSet<String>>::new();
+    for (severity, level) in levels {
+        let selected = findings.iter().filter(|finding| finding.severity == severity);
+        counts.push((label("level", level), selected.clone().count()));
+        for Finding { kind, title, culprit, .. } in selected {
+            let labels = [
+                label("level", level),
+                label("kind", kind),
+                label("title", title),
+                label("culprit", culprit),
+            ];
+            series.entry((severity, kind)).or_default().insert(labels.join(","));
+        }
+    }
+    let series = series.into_values().flat_map(|all| all.into_iter().take(SERIES_MAX));
+    gauge("findings", "Findings on the dashboard", counts.into_iter())
+        + &gauge("finding", "1 for each finding on the dashboard", series.map(|labels| (labels, 1)))
+}
+
+fn gauge(name: &str, help: &str, series: impl Iterator<Item = (String, usize)>) -> String {
+    let name = format!("cluster_gossip_{name}");
+    let mut text = format!("# HELP {name} {help}\n# TYPE {name} gauge\n");
+    text.extend(series.map(|(labels, value)| format!("{name}{{{labels}}} {value}\n")));
+    text
+}
+
+fn label(name: &str, value: &str) -> String {
+    let value = value.replace('\\', "\\\\").replace('"', "\\\"").replace('\n', "\\n");
+    format!("{name}=\"{value}\"")
+}
