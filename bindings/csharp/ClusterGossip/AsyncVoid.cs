@@ -29,13 +29,9 @@ namespace ClusterGossip
                 {
                     d(state);
                 }
-                catch (Exception error) when (node != null)
-                {
-                    node.ReportHandlerFailure(error, change);
-                }
                 catch (Exception error)
                 {
-                    Dispatcher.Report("a handler has failed", change, error);
+                    Handlers.ReportFailure(node, error, change);
                 }
             });
 

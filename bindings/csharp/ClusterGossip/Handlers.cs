@@ -1,4 +1,5 @@
 using System;
+using System.Reflection;
 using System.Threading.Tasks;
 using ClusterGossip.Interop;
 
@@ -16,6 +17,57 @@ namespace ClusterGossip
                 guarded(change);
                 return Task.CompletedTask;
             };
+        }
+
+        /// <summary>Accepts each type of task. Any other result counts as completed.</summary>
+        internal static Func<Change, Task> FromResult<T>(Func<Change, T> handler)
+        {
+            Arguments.RefuseNull(handler == null, nameof(handler));
+#if NET
+            if (handler is Func<Change, ValueTask> plain)
+            {
+                return AsTask(plain);
+            }
+            Type type = typeof(T);
+            if (type.IsGenericType && type.GetGenericTypeDefinition() == typeof(ValueTask<>))
+            {
+                // This form of reflection survives trimming and ahead-of-time compilation.
+                var asTask = (MethodInfo)type.GetMemberWithSameMetadataDefinitionAs(
+                    typeof(ValueTask<>).GetMethod(nameof(ValueTask.AsTask))!);
+                return change => (Task)asTask.Invoke(handler!(change), null)!;
+            }
+#endif
+            return change => handler!(change) as Task ?? Task.CompletedTask;
+        }
+
+        /// <summary>Reports the failure of a handler's task, without waiting for it.</summary>
+        internal static Action<Change> Observing(Node? node, Func<Change, Task> handler)
+        {
+            async Task ObserveAsync(Task task, Change change)
+            {
+                try
+                {
+                    await task.ConfigureAwait(false);
+                }
+                catch (Exception error)
+                {
+                    ReportFailure(node, error, change);
+                }
+            }
+            return change => _ = ObserveAsync(handler(change), change);
+        }
+
+        /// <summary>The node is null behind a fake or wrapper, which lacks HandlerFailed.</summary>
+        internal static void ReportFailure(Node? node, Exception error, Change change)
+        {
+            if (node == null)
+            {
+                Dispatcher.Report("a handler has failed", change, error);
+            }
+            else
+            {
+                node.ReportHandlerFailure(error, change);
+            }
         }
 
         /// <summary>Awaits a result that is a task, which then stands for an empty reply.</summary>

@@ -3,6 +3,7 @@ using System.Collections.Concurrent;
 using System.Diagnostics.CodeAnalysis;
 using System.IO;
 using System.Linq;
+using System.Reflection;
 using System.Threading;
 using System.Threading.Tasks;
 
@@ -23,6 +24,12 @@ namespace ClusterGossip.Tests
 
         [SuppressMessage("Performance", "CA1859", Justification = "Selects the overloads.")]
         private IMessages Messages => node;
+
+        [SuppressMessage("Performance", "CA1859", Justification = "Selects the overloads.")]
+        private ISharedValues Values => node;
+
+        [SuppressMessage("Performance", "CA1859", Justification = "Selects the overloads.")]
+        private IChangeSource Source => node;
 
         public void RequestHandlersAwaitTasks()
         {
@@ -59,7 +66,9 @@ namespace ClusterGossip.Tests
             node.SubscribeShared("t", _ => throw new IOException("f"));
             Messages.OnMessage("t", _ => failures.Enqueue("g"));
             node.OnMessage("t", _ => Fail("h").GetAwaiter().GetResult());
-            AllFail("abcdefgh");
+            Values.SubscribeShared("t", _ => Fail("i"), sequential: true);
+            Values.SubscribeShared("t", _ => Fail("j"), sequential: false);
+            AllFail("abcdefghij");
         }
 
         public void LambdasThatFitAnActionDoNotWaitForTheirTasks()
@@ -98,16 +107,16 @@ namespace ClusterGossip.Tests
 
         public void SequentialCallsForSharedValuesDoNotOverlap()
         {
-            var steps = new ConcurrentQueue<string>();
-            node.Share("t", 1);
-            node.SubscribeShared("t", async _ =>
-            {
-                steps.Enqueue("begin");
-                await Task.Delay(50);
-                steps.Enqueue("end");
-            }, sequential: true);
-            Until("the value and InitialDone are handled", () => steps.Count == 4);
-            Check.Equal("begin end begin end", string.Join(" ", steps));
+            Waits(work => node.SubscribeShared("t", async _ => await work(), sequential: true));
+            Waits(work => Values.SubscribeShared("t", async _ => await work(), sequential: true));
+            Waits(work => Values.SubscribeShared("t", _ => work(), sequential: true));
+        }
+
+        public void AsyncLambdasThatReturnAValueDoNotOverlap()
+        {
+            Waits(work => node.OnMessage("t", async _ => await work()));
+            Waits(work => node.Subscribe(async _ => await work()));
+            Waits(work => node.Subscribe(new ChangeFilter(), async _ => await work()));
         }
 
         public void NullHandlersCompileAndAreRefused()
@@ -141,7 +150,39 @@ namespace ClusterGossip.Tests
             node.Subscribe(new ChangeFilter(), _ => new ValueTask<int>(Fail("h")));
             node.SubscribeShared("t", _ => new ValueTask(Fail("i")));
             node.SubscribeShared("t", _ => new ValueTask<int>(Fail("j")));
-            AllFail("abcdefghij");
+            Values.SubscribeShared("t", _ => new ValueTask(Fail("k")), sequential: true);
+            Source.Subscribe(new ChangeFilter(), _ => new ValueTask(Fail("l")), sequential: true);
+            Source.Subscribe(new ChangeFilter(), _ => new ValueTask(Fail("m")), sequential: false);
+            AllFail("abcdefghijklm");
+        }
+
+        public void SequentialCallsWaitForValueTasks()
+        {
+            Waits(work => node.OnMessage("t", _ => new ValueTask(work()), sequential: true));
+            Waits(work => node.OnMessage("t", _ => new ValueTask<int>(work()), sequential: true));
+            Waits(work => node.Subscribe(_ => new ValueTask(work()), sequential: true));
+            Waits(work => node.SubscribeShared("t", _ => new ValueTask(work()), sequential: true));
+            Waits(work => Messages.OnMessage("t", _ => new ValueTask(work())));
+            Waits(work => Source.Subscribe(
+                new ChangeFilter(), _ => new ValueTask<int>(work()), sequential: true));
+        }
+
+        public void WrapperOfSharedValuesWaitsAndReportsFailures()
+        {
+            ISharedValues wrapper = DispatchProxy.Create<ISharedValues, Wrapper>();
+            ((Wrapper)wrapper).Target = node;
+            Waits(work => wrapper.SubscribeShared("t", _ => work(), sequential: true));
+            wrapper.SubscribeShared("t", _ => Fail("a"), sequential: true);
+            AllFail("a");
+        }
+
+        /// <summary>Forwards each call to a node.</summary>
+        public class Wrapper : DispatchProxy
+        {
+            internal Node Target { get; set; }
+
+            protected override object Invoke(MethodInfo targetMethod, object[] args) =>
+                targetMethod.Invoke(Target, args);
         }
 #endif
 
@@ -178,6 +219,27 @@ namespace ClusterGossip.Tests
             {
                 Check.Equal(expected, Ask());
             }
+        }
+
+        /// <summary>Checks that a handler's second call begins after its first task.</summary>
+        private void Waits(Func<Func<Task<int>>, Subscription> subscribe)
+        {
+            var steps = new ConcurrentQueue<string>();
+            using Subscription handler = subscribe(async () =>
+            {
+                steps.Enqueue("begin");
+                await Task.Delay(50);
+                steps.Enqueue("end");
+                return 0;
+            });
+            for (int round = 1; round <= 2; round++)
+            {
+                node.Share($"t{round}", round);
+                node.Set($"t{round}", round);
+                node.Send("t", round);
+            }
+            Until("two calls have begun", () => steps.Count >= 3);
+            Check.Equal("begin end begin", string.Join(" ", steps.Take(3)));
         }
 
         private void AllFail(string names)
