@@ -34,6 +34,9 @@ if ((!$#)); then
     run "the newest .NET" "$root/tools/dotnet.sh" exec --roll-forward LatestMajor \
         "$root/build/csharp/ClusterGossip.Tests.exe" Sigterm Plugin ReturnFromMain
     run Hosting "$root/tools/dotnet.sh" "$root/build/csharp/ClusterGossip.Hosting.Tests.exe"
+    # The configuration binder differs between the versions.
+    run "Hosting on the newest .NET" "$root/tools/dotnet.sh" exec --roll-forward LatestMajor \
+        "$root/build/csharp/ClusterGossip.Hosting.Tests.exe" ValidatedConfiguration
 fi
 if ((!$#)) && [[ ${TEST_ALL:-} ]]; then
     if "$root/tools/setup/google-protobuf.sh" >"$log" 2>&1; then

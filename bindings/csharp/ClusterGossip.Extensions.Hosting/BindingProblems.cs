@@ -15,7 +15,7 @@ namespace ClusterGossip.Extensions.Hosting
         internal static IEnumerable<string> Find(SharedConfiguration.Trial[] trials)
         {
             HashSet<string> used = trials
-                .SelectMany(trial => trial.Values.Where(path => !trial.Sections.Contains(path)))
+                .SelectMany(trial => trial.Values.Where(trial.Uses))
                 .ToHashSet(StringComparer.OrdinalIgnoreCase);
             return trials.SelectMany(trial => Find(trial, used)).Distinct();
         }
@@ -41,13 +41,6 @@ namespace ClusterGossip.Extensions.Hosting
                     yield return $"{key} is not read by any validated options type. Check its"
                         + " spelling, and whether its parent should be a single value";
                 }
-            }
-            foreach (string path in trial.Values.Where(trial.Candidate.Omits)
-                .Where(trial.Source.HasLowerValue))
-            {
-                yield return $"{trial.Source.Prefix}{path} is missing from a shared value that"
-                    + " replaces it. .NET 10 and later bind it as null or zero, not as the"
-                    + " property's initial value. Set it explicitly";
             }
         }
     }

@@ -173,7 +173,9 @@ namespace Microsoft.Extensions.DependencyInjection
             ArgumentNullException.ThrowIfNull(configure);
             SharedConfigurationOptions options = new SharedConfigurationOptions();
             configure(options);
-            AddSource(builder, new SharedConfiguration(prefix, options), name);
+            SharedConfiguration source = new SharedConfiguration(prefix, options);
+            AddSource(builder, source, name);
+            SerializedConfiguration.Register(builder.Services, source.Updating);
             options.AddServices(builder.Services);
             EarlyStart.Register(builder.Services, KeyOfAddedNode(builder.Services, name));
             return builder;

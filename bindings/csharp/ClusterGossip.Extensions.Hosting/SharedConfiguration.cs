@@ -34,6 +34,18 @@ namespace ClusterGossip.Extensions.Hosting
 
         internal IConfigurationRoot? Root { get; private set; }
 
+        /// <summary>The lock for validating, publishing and notifying the listeners.</summary>
+        internal object Updating { get; } = new object();
+
+        private IEnumerable<IConfigurationProvider> Providers =>
+            Root?.Providers ?? Array.Empty<IConfigurationProvider>();
+
+        private IEnumerable<IConfigurationProvider> Lower =>
+            Providers.TakeWhile(provider => provider != this);
+
+        private IEnumerable<IConfigurationProvider> Higher =>
+            Providers.SkipWhile(provider => provider != this).Skip(1);
+
         private Trial? OwnTrial => trial?.Source == this ? trial : null;
 
         public IConfigurationProvider Build(IConfigurationBuilder builder)
@@ -52,19 +64,43 @@ namespace ClusterGossip.Extensions.Hosting
 
         public override bool TryGet(string key, out string? value)
         {
-            OwnTrial?.Values.Add(key);
             SharedLayer layer = ReadLayer();
+            string path = layer.ResolveAliases(key);
+            OwnTrial?.RecordValue(path, key);
+            if (layer.TryGet(path, out value))
+            {
+                return true;
+            }
             // .NET 10 binds an explicit null over a property's default, so avoid a needless null.
-            return layer.TryGet(key, out value)
-                || (layer.Hides(key, out value) && HasLowerValue(key));
+            if (layer.Hides(path, out value) && HasLowerValue(key))
+            {
+                OwnTrial?.Hidden.Add(path);
+                return true;
+            }
+            return false;
         }
 
         public override IEnumerable<string> GetChildKeys(
             IEnumerable<string> earlierKeys, string? parentPath)
         {
-            OwnTrial?.Sections.Add(parentPath ?? string.Empty);
-            return ReadLayer().GetChildKeys(earlierKeys, parentPath);
+            SharedLayer layer = ReadLayer();
+            string? path = parentPath == null ? null : layer.ResolveAliases(parentPath);
+            OwnTrial?.RecordSection(path ?? string.Empty);
+            IEnumerable<string> keys = layer.GetChildKeys(earlierKeys, path);
+            return path != null && layer.IsList(path)
+                ? keys.Distinct().Select(index => ItemName(layer, parentPath!, index)).ToArray()
+                : keys;
         }
+
+        /// <summary>Makes a check that creates options and rejects wrong shapes.</summary>
+        internal static Action WithShapeCheck(Action bind) => () =>
+        {
+            bind();
+            if (!trial!.HasFailed && new ShapeCheck(trial, bind).FindError() is string error)
+            {
+                throw new FormatException(error);
+            }
+        };
 
         /// <summary>Runs a check as if these values were published. Null if it passes.</summary>
         internal Trial? FindFailure(IEnumerable<Entry> entries, Action check)
@@ -74,11 +110,14 @@ namespace ClusterGossip.Extensions.Hosting
         }
 
         /// <summary>Runs a check as if these values were published.</summary>
-        internal Trial RunTrial(IEnumerable<Entry> entries, Action check)
+        internal Trial RunTrial(IEnumerable<Entry> entries, Action check) =>
+            RunTrial(LayerOf(entries), check);
+
+        internal Trial RunTrial(SharedLayer candidate, Action check)
         {
             using OptionsCreation creation = OptionsCreation.Begin();
             Trial? outer = trial;
-            Trial current = new Trial(this, LayerOf(entries));
+            Trial current = new Trial(this, candidate);
             trial = current;
             AppDomain.CurrentDomain.FirstChanceException += current.RecordConversionError;
             try
@@ -114,9 +153,32 @@ namespace ClusterGossip.Extensions.Hosting
         /// <exception cref="AggregateException">A listener has failed.</exception>
         internal void NotifyListeners() => OnReload();
 
-        internal bool HasLowerValue(string key) => Root == null || Root.Providers
-            .TakeWhile(provider => provider != this)
-            .Any(provider => provider.TryGet(key, out _));
+        private static IEnumerable<string> Children(
+            IEnumerable<IConfigurationProvider> providers, string path) => providers
+                .SelectMany(provider => provider.GetChildKeys(Array.Empty<string>(), path))
+                .Distinct()
+                .Select(name => ConfigurationPath.Combine(path, name));
+
+        private bool HasLowerValue(string key) =>
+            Root == null || Lower.Any(provider => provider.TryGet(key, out _));
+
+        /// <summary>The name under which an item of a shared list is enumerated.</summary>
+        /// <remarks>
+        /// If [{Size: 4}] replaces [{Size: 3, Rate: 2}], the only way to hide 0:Rate is an explicit
+        /// null, which .NET 10 binds as zero. So the item is listed as 00, where no lower layer
+        /// has a Rate. It keeps its index if a higher layer overrides one of its fields.
+        /// </remarks>
+        private string ItemName(SharedLayer layer, string list, string index)
+        {
+            string item = ConfigurationPath.Combine(list, index);
+            return OmitsLowerField(layer, item) && !Children(Higher, item).Any()
+                ? SharedLayer.AliasOf(index)
+                : index;
+        }
+
+        private bool OmitsLowerField(SharedLayer layer, string section) => Children(Lower, section)
+            .Any(path => (layer.Omits(path) && HasLowerValue(path))
+                || OmitsLowerField(layer, path));
 
         private SharedLayer LayerOf(IEnumerable<Entry> entries) =>
             new SharedLayer(entries, Prefix, Validation != null);
@@ -135,6 +197,13 @@ namespace ClusterGossip.Extensions.Hosting
         /// <summary>One run of a check against a candidate, and the paths that it read.</summary>
         internal sealed class Trial
         {
+            private readonly HashSet<string> used =
+                new HashSet<string>(StringComparer.OrdinalIgnoreCase);
+
+            // The candidate's paths as the check has spelled them, which may include aliases.
+            private readonly HashSet<string> sharedKeys = new HashSet<string>();
+            private string? lastValue;
+
             internal Trial(SharedConfiguration source, SharedLayer candidate)
             {
                 Source = source;
@@ -151,9 +220,36 @@ namespace ClusterGossip.Extensions.Hosting
             internal HashSet<string> Sections { get; } =
                 new HashSet<string>(StringComparer.OrdinalIgnoreCase);
 
+            /// <summary>The paths that were read while a list or null hid their value.</summary>
+            internal List<string> Hidden { get; } = new List<string>();
+
             internal string Reason { get; private set; } = string.Empty;
 
             internal bool HasFailed { get; private set; }
+
+            internal void RecordValue(string path, string spelling)
+            {
+                MoveTo(path);
+                lastValue = path;
+                Values.Add(path);
+                if (Candidate.Values.ContainsKey(path))
+                {
+                    sharedKeys.Add(spelling);
+                }
+            }
+
+            internal void RecordSection(string path)
+            {
+                MoveTo(path);
+                lastValue = null;
+                Sections.Add(path);
+            }
+
+            /// <summary>Whether the check had a use for the single value at a path.</summary>
+            /// <remarks>If the binder cannot use a value, it lists its children next.</remarks>
+            internal bool Uses(string path) => used.Contains(path) || IsLastValue(path);
+
+            internal void MarkUsed(string path) => used.Add(path);
 
             internal void Fail(Exception error)
             {
@@ -169,7 +265,7 @@ namespace ClusterGossip.Extensions.Hosting
             internal void RecordConversionError(object? sender, FirstChanceExceptionEventArgs args)
             {
                 if (trial == this && args.Exception is InvalidOperationException error
-                    && Candidate.Values.Keys.Any(path => Quotes(error.Message, path)))
+                    && sharedKeys.Any(path => Quotes(error.Message, path)))
                 {
                     Fail(error);
                 }
@@ -188,6 +284,17 @@ namespace ClusterGossip.Extensions.Hosting
 
             private static bool Quotes(string message, string path) =>
                 message.Contains($" at '{path}'", StringComparison.OrdinalIgnoreCase);
+
+            private bool IsLastValue(string path) =>
+                path.Equals(lastValue, StringComparison.OrdinalIgnoreCase);
+
+            private void MoveTo(string path)
+            {
+                if (lastValue != null && !IsLastValue(path))
+                {
+                    MarkUsed(lastValue);
+                }
+            }
         }
     }
 }

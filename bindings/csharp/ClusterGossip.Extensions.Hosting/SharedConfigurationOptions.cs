@@ -31,7 +31,8 @@ namespace ClusterGossip.Extensions.Hosting
             where T : class
         {
             checks.Add(services => (name == null ? BoundNames<T>(services) : new[] { name })
-                .Select(each => new Action(() => Create<T>(services, each))));
+                .Select(each =>
+                    SharedConfiguration.WithShapeCheck(() => Create<T>(services, each))));
             factories.Add(
                 ServiceDescriptor.Transient<IOptionsFactory<T>, ConsistentOptionsFactory<T>>());
             return this;

@@ -12,7 +12,6 @@ namespace ClusterGossip.Extensions.Hosting
         // Reads fail while a node is unsynced or banned, and no event need follow the recovery.
         private static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(500);
 
-        private readonly object loading = new object();
         private readonly SharedConfiguration source;
         private readonly ISharedValues values;
         private readonly NodeLog log;
@@ -27,6 +26,7 @@ namespace ClusterGossip.Extensions.Hosting
         private volatile Dictionary<string, string> rejected = new Dictionary<string, string>();
         private volatile bool isLoaded;
         private volatile bool isDisposed;
+        private bool isNotifying;
         private string? startError;
 
         internal SharedFollower(SharedConfiguration source, ISharedValues values,
@@ -63,7 +63,7 @@ namespace ClusterGossip.Extensions.Hosting
             {
                 otherLayers = ChangeToken.OnChange(source.Root.GetReloadToken, ReconsiderRejected);
             }
-            lock (loading)
+            lock (source.Updating)
             {
                 Refresh();
                 if (startError != null)
@@ -76,7 +76,8 @@ namespace ClusterGossip.Extensions.Hosting
         /// <summary>A change of appsettings.json can make a rejected value valid.</summary>
         private void ReconsiderRejected()
         {
-            if ((rejected.Count > 0 || !isLoaded) && !Monitor.IsEntered(loading))
+            bool isOwnChange = Monitor.IsEntered(source.Updating) && isNotifying;
+            if ((rejected.Count > 0 || !isLoaded) && !isOwnChange)
             {
                 timer.Change(0, Timeout.Infinite);
             }
@@ -86,7 +87,7 @@ namespace ClusterGossip.Extensions.Hosting
         {
             try
             {
-                lock (loading)
+                lock (source.Updating)
                 {
                     // A mock may return null.
                     Apply(values.SharedEntries(source.Prefix) ?? Array.Empty<Entry>());
@@ -153,11 +154,16 @@ namespace ClusterGossip.Extensions.Hosting
         {
             try
             {
+                isNotifying = true;
                 source.NotifyListeners();
             }
             catch (AggregateException error)
             {
                 log.ListenerFailed(error.Message);
+            }
+            finally
+            {
+                isNotifying = false;
             }
         }
 

@@ -39,6 +39,9 @@ namespace ClusterGossip.Extensions.Hosting
 
         internal IDictionary<string, string?> Values => Data;
 
+        /// <summary>The paths of empty JSON lists and objects.</summary>
+        internal List<string> EmptySections { get; } = new List<string>();
+
         public override IEnumerable<string> GetChildKeys(
             IEnumerable<string> earlierKeys, string? parentPath) => base.GetChildKeys(
                 earlierKeys.Where(key => !Hides(Child(parentPath, key), out _)), parentPath);
@@ -47,6 +50,35 @@ namespace ClusterGossip.Extensions.Hosting
         internal static bool IsWithin(string path, string section) => section.Length == 0
             || (path.StartsWith(section, StringComparison.OrdinalIgnoreCase)
                 && (path.Length == section.Length || path[section.Length] == ':'));
+
+        /// <summary>A second name for a list index, which sorts as the same number.</summary>
+        internal static string AliasOf(string index) => "0" + index;
+
+        /// <summary>Replaces each alias in a path with its list index.</summary>
+        internal string ResolveAliases(string path)
+        {
+            if (replaced.Count == 0 || !path.Contains(":0", StringComparison.Ordinal))
+            {
+                return path;
+            }
+            string parent = ResolveAliases(ConfigurationPath.GetParentPath(path)!);
+            string name = ConfigurationPath.GetSectionKey(path);
+            bool isAlias = IsList(parent) && name.Length > 1 && name[0] == '0';
+            return ConfigurationPath.Combine(parent, isAlias ? name[1..] : name);
+        }
+
+        internal bool IsList(string path) => replaced.GetValueOrDefault(path) != null;
+
+        /// <summary>A copy of this layer with one more value.</summary>
+        internal SharedLayer With(string path, string? value)
+        {
+            var copy = (SharedLayer)MemberwiseClone();
+            copy.Data = new Dictionary<string, string?>(Data, StringComparer.OrdinalIgnoreCase)
+            {
+                [path] = value,
+            };
+            return copy;
+        }
 
         /// <summary>Whether a list or null hides a lower value, and what is read instead.</summary>
         internal bool Hides(string path, out string? substitute)
@@ -78,6 +110,9 @@ namespace ClusterGossip.Extensions.Hosting
         {
             switch (value)
             {
+                case Dictionary<string, object?> fields when fields.Count == 0:
+                    EmptySections.Add(path);
+                    break;
                 case Dictionary<string, object?> fields:
                     foreach ((string name, object? field) in fields)
                     {
@@ -89,6 +124,7 @@ namespace ClusterGossip.Extensions.Hosting
                     if (replaces && items.Count == 0)
                     {
                         Data[path] = string.Empty;
+                        EmptySections.Add(path);
                     }
                     for (int index = 0; index < items.Count; index++)
                     {

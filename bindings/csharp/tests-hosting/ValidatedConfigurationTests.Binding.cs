@@ -1,3 +1,4 @@
+using System.Collections.Generic;
 using System.Linq;
 using System.Threading;
 using Microsoft.Extensions.Configuration;
@@ -71,28 +72,93 @@ namespace ClusterGossip.Tests
             }
         }
 
-        public void WrongShapesAndUnknownFieldsAreLogged()
+        public void WrongShapesAreRejected()
         {
             using IHost host = Started();
-            Share(host, "Shop:Admins", "[ann,bob]");
-            AwaitLine("ConfigurationProblem", "config:Shop:Admins is a single value");
-            Share(host, "Shop", "{Limit: 9}");
-            AwaitLine("ConfigurationProblem", "config:Shop is a single value");
-            Share(host, "Shop:Limit", Json("{'a': 1}"));
-            AwaitLine("ConfigurationProblem", "config:Shop:Limit:a is not read");
-            Share(host, "Shop", Json("{'Name': 'shop', 'Added': 1}"));
-            AwaitLine("ConfigurationProblem", "config:Shop:Added is not read");
-            Check.Equal("shop", Current(host).Name);
+            Share(host, "Shop:Name", "shop");
+            void Rejects(string path, object value)
+            {
+                string before = Config(host).GetDebugView();
+                Share(host, path, value);
+                Check.Equal($"Rejected shared values: config:{path}.", Ready(host).Description);
+                Check.Equal(before, Config(host).GetDebugView());
+                NodeOf(host).Unshare("config:" + path);
+                Share(host, "Shop:Name", "shop");
+            }
+            foreach (string path in "Shop Shop:Admins Shop:Ports Shop:Quota Shop:Tiers:0".Split())
+            {
+                Rejects(path, "[ann,bob]");
+            }
+            foreach (string path in "Shop:Limit Shop:Min Shop:Name Shop:Admins:0".Split())
+            {
+                foreach (string json in "{'a':1} [1] {} []".Split())
+                {
+                    Rejects(path, Json(json));
+                }
+            }
+            Rejects("Shop:Admins", "");
+            Rejects("Shop:Admins", Json("['ann', 'bob', 'eve', {'Name': 'joe'}]"));
+            Rejects("Shop:Limit:Value", 5);
+            Rejects("Shop:Tiers:0", Json("[4, 2]"));
+            AwaitLine("SharedValueRejected", "--type json");
         }
 
-        public void FieldThatOnlyTheReplacedItemHasIsLogged()
+        public void NewReplicaSkipsOnlyTheWrongShapes()
+        {
+            writer.Share("config:Shop:Admins", "[ann,bob]");
+            writer.Share("config:Shop:Limit:Value", 5);
+            writer.Share("config:Shop:Limit", 2);
+            using IHost host = Started();
+            Check.Equal(2, Current(host).Limit);
+            Check.Equal("Rejected shared values: config:Shop:Admins, config:Shop:Limit:Value.",
+                Ready(host).Description);
+        }
+
+        public void UnknownFieldsArePublishedAndLogged()
+        {
+            using IHost host = Started();
+            Share(host, "Shop", Json("{'Added': 1, 'Tiers': [{'Size': 4, 'Added': [1]}, {}]}"));
+            AwaitLine("ConfigurationProblem", "config:Shop:Added is not read");
+            Check.Equal(4, Current(host).Tiers[0].Size);
+        }
+
+        public void ShapesThatCustomCodeReadsAreAccepted()
+        {
+            using IHost host = Started(builder => builder.Services.Configure<Shop>(shop =>
+            {
+                ConfigurationManager all = builder.Configuration;
+                shop.Name = string.Join(' ', all["Shop:Admins"], all.GetSection("Cache").Exists(),
+                    all.GetSection("Levels").AsEnumerable(true).FirstOrDefault().Value);
+            }));
+            Share(host, "Shop:Admins", "ann,bob");
+            Share(host, "Cache:Size", 1);
+            Share(host, "Levels:Default", "Debug");
+            Check.Equal("ann,bob True Debug", Current(host).Name);
+        }
+
+        public void FieldThatOnlyTheReplacedItemHasGetsItsInitialValue()
+        {
+            lower["Shop:Tiers:1:Rate"] = "2";
+            using IHost host = Started();
+            Share(host, "Shop:Tiers", Json("[{'Size': 4}, {'Size': 5}, {'Size': 6}]"));
+            Check.Equal(HealthStatus.Healthy, Ready(host).Status);
+            Share(host, "Shop:Tiers:1:Size", "25O");
+            Check.Equal("4/50 5/50 6/50",
+                string.Join(' ', Current(host).Tiers.Select(tier => $"{tier.Size}/{tier.Rate}")));
+            Check.Equal("5", Config(host)["Shop:Tiers:1:Size"]);
+            Check.Equal(null, Config(host)["Shop:Tiers:1:Rate"]);
+            Check.Equal(0, Logged.Count(line => line.Id.Name == "ConfigurationProblem"));
+        }
+
+        public void FieldThatWouldBeResetToZeroIsRejected()
         {
             lower["Shop:Tiers:0:Rate"] = "2";
             using IHost host = Started();
-            Share(host, "Shop:Tiers", Json("[{'Size': 4}, {'Size': 5}]"));
-            AwaitLine("ConfigurationProblem", "config:Shop:Tiers:0:Rate is missing");
-            Check.Equal(1, Logged.Count(line => line.Id.Name == "ConfigurationProblem"));
-            Check.Equal(50, Current(host).Tiers[1].Rate);
+            ((IConfigurationBuilder)Config(host)).AddInMemoryCollection(
+                new Dictionary<string, string> { ["Shop:Tiers:0:Size"] = "9" });
+            Share(host, "Shop:Tiers", Json("[{'Size': 4}]"));
+            Check.Equal(2, Current(host).Tiers.Single().Rate);
+            AwaitLine("SharedValueRejected", "omit 'Shop:Tiers:0:Rate'");
         }
 
         private sealed class Tier

@@ -72,6 +72,34 @@ namespace ClusterGossip.Tests
             Check.Equal(false, seen.Distinct().Single());
         }
 
+        public async Task SharedChangeWaitsForAReloadInProgress()
+        {
+            using IHost host = Started();
+            string seen = null;
+            Config(host).GetReloadToken().RegisterChangeCallback(_ =>
+            {
+                NodeOf(host).Share("config:Shop:Limit", 2);
+                // Gives the source time to notify the listeners from a second thread.
+                SpinWait.SpinUntil(() => Config(host)["Shop:Limit"] == "2", 500);
+                seen = Config(host)["Shop:Limit"];
+            }, null);
+            await InTime(Task.Run(Config(host).Reload));
+            Check.Equal("1", seen);
+            Check.Equal(2, Current(host).Limit);
+        }
+
+        public void FeatureManagementFindsOnlyAcceptedValuesByReflection()
+        {
+            using IHost host = Started();
+            Share(host, "Flag", "false");
+            Share(host, "Flag", "ture");
+            // CustomConfigurationMergingEnabled reads each provider in this way.
+            var data = (IDictionary<string, string>)typeof(ConfigurationProvider)
+                .GetProperty("Data", BindingFlags.NonPublic | BindingFlags.Instance)
+                .GetValue(Config(host).Providers.Last());
+            Check.Equal("false", data["flag"]);
+        }
+
         public void KeysThatAreValidOnlyTogetherApplyBesideABadKey()
         {
             using IHost host = Started();
@@ -228,6 +256,15 @@ namespace ClusterGossip.Tests
             Check.Equal(HealthStatus.Healthy, Ready(host).Status);
         }
 
+        public void ReloadReadsTheValuesWithoutWaitingForAnEvent()
+        {
+            var values = DispatchProxy.Create<ISharedValues, Mock>();
+            using IHost host = Started(builder => builder.Services.AddSingleton(values), false);
+            ((Mock)values).Entries = new[] { new Entry("a", "config:Shop:Limit", 2) };
+            Config(host).Reload();
+            Check.Equal(2, Current(host).Limit);
+        }
+
         private static Message Json(string text) =>
             new("application/json", Encoding.UTF8.GetBytes(text.Replace('\'', '"')));
 
@@ -244,9 +281,7 @@ namespace ClusterGossip.Tests
         private static void Share(IHost host, string path, object value)
         {
             NodeOf(host).Share("config:" + path, value);
-            // Reload would also make the file provider notify, and .NET's ChangeToken can throw
-            // when two providers notify at the same time.
-            Config(host).Providers.Last().Load();
+            Config(host).Reload();
         }
 
         private static double? RejectedGauge(IHost host)
@@ -306,11 +341,13 @@ namespace ClusterGossip.Tests
         {
             internal Exception Failure { get; set; }
 
+            internal Entry[] Entries { get; set; }
+
             protected override object Invoke(MethodInfo targetMethod, object[] args)
             {
-                if (Failure is Exception error && targetMethod.Name == "SharedEntries")
+                if (targetMethod.Name == "SharedEntries")
                 {
-                    throw error;
+                    return Failure is Exception error ? throw error : Entries;
                 }
                 return targetMethod.ReturnType == typeof(Task) ? Task.CompletedTask : null;
             }
