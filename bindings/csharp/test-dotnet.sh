@@ -44,7 +44,10 @@ if [[ $offline ]]; then
     pack+=("-p:AfterMicrosoftNETSdkTargets=$root/packaging/references.targets")
     skip "the provider with real actors" "Proto.Cluster is a package of NuGet"
     skip "the provider under partitions" "Proto.Cluster is a package of NuGet"
+    skip "the feature flag recipe" "Microsoft.FeatureManagement is a NuGet package"
 else
+    check "the feature flag recipe" \
+        timeout 600 "$root/tools/dotnet.sh" run --project "$here/tests-feature-flags"
     projects+=(ClusterGossip.ProtoActor.Provider)
     check "the provider with real actors" \
         timeout 600 "$root/tools/dotnet.sh" run --project "$root/examples/dotnet/Actors"
