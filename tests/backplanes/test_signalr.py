@@ -186,6 +186,19 @@ def test_backplane_can_use_the_application_node(service: Service) -> None:
     assert client.take() == ["hello"]
 
 
+def test_concurrent_sends_outlast_the_send_timeout_on_a_slow_link(service: Service) -> None:
+    on_second_host = service.enter_context(hosts.second_host())
+    receiver = service.connect(service.run("serve", seeds=SEEDS))
+    receiver.call("join", "far")
+    with on_second_host():
+        sender = service.connect(service.run("serve", seeds=SEEDS, max_message_buffer="256KiB"))
+        shaping = "tc qdisc add dev second root tbf rate 2mbit burst 64kb latency 200ms"
+        subprocess.run(shaping.split(), check=True)
+    # In two hub protocols this is 5 MB, which takes 20 s. The send timeout is 15 s.
+    sender.call("burst", "far", 250, 10_000)
+    assert [int(text) for text in receiver.take(250)] == list(range(250))
+
+
 def test_crashing_job_delivers_its_messages_over_a_slow_link(service: Service) -> None:
     on_second_host = service.enter_context(hosts.second_host())
     worker = service.run("serve", seeds=SEEDS)

@@ -1,4 +1,5 @@
 using System;
+using System.Linq;
 using System.Threading;
 using System.Threading.Tasks;
 using Microsoft.AspNetCore.SignalR;
@@ -32,6 +33,9 @@ internal class ChatHub : Hub
             await Say(room, $"{number}".PadRight(size));
         }
     }
+
+    public Task Burst(string room, int count, int size) => Task.WhenAll(
+        Enumerable.Range(0, count).Select(number => Say(room, $"{number}".PadRight(size))));
 
     public Task Join(string room) => Add(Context.ConnectionId, room);
 
