@@ -65,6 +65,20 @@ namespace ClusterGossip.Tests
             Check.True(!File.Exists(file), "it writes no file");
         }
 
+        public void RequiredEncryptionNeedsASecretUnlessTheNodeIsIsolated()
+        {
+            string secret = Guid.NewGuid().ToString();
+            Node peer = Open(new NodeSettings { Secret = secret });
+            string recipe = $"'Seal': 'require', 'Seeds': '{peer.Address}'";
+            using IHost missing = Build(recipe);
+            Check.Contains("secret", Check.Throws<GossipSettingException>(missing.Start).Message);
+            using IHost isolated = Build(recipe + ", 'Isolated': true");
+            isolated.Start();
+            using IHost host = Build(recipe, it => it.Configuration["Gossip:Secret"] = secret);
+            host.Start();
+            peer.WaitForMembers(2, Patience);
+        }
+
         public async Task LeaderServiceStopsBeforeEachRelease()
         {
             using IHost host = await StartWithFakeElection(1, 2);
