@@ -7,6 +7,7 @@ On one host, run this in several terminals:
 On the hosts web1, web2 and web3:
 
     export CLUSTER_GOSSIP_CLUSTER=shop CLUSTER_GOSSIP_SEEDS=web1,web2,web3
+    export CLUSTER_GOSSIP_SECRET="${SECRET_KEY:?}"
     CLUSTER_GOSSIP_BIND=:4711 python cron.py
 """
 
