@@ -210,3 +210,21 @@ def test_nginx_follows_its_backends(host: Host) -> None:
     subshell = children(backends[8003].pid)[0]
     os.kill(int(children(int(subshell))[0]), signal.SIGKILL)
     expect_backends(8001)
+
+
+@pytest.mark.slow
+def test_dashboard_shows_unchosen_plaintext_as_a_notice(host: Host) -> None:
+    host.start("chosen", "cluster-gossip agent -o name=chosen -o seal=off")
+    host.expect("chosen", "synced")
+    host.start("open", "cluster-gossip agent -a 127.0.0.1:4711 -o name=open -o bind=:4712")
+    host.start("serve", "cluster-gossip -a 127.0.0.1:4711 serve")
+    host.expect("serve", "http://")
+    (host.folder / "health.py").write_text(
+        "import http.client\n"
+        "server = http.client.HTTPConnection('127.0.0.1', 4780)\n"
+        "server.request('GET', '/api/health')\n"
+        "print(server.getresponse().read().decode())\n"
+    )
+    request = f"sleep 1; {sys.executable} health.py"
+    until("the notice appears", lambda: '"open: anyone who can reach' in host.run(request))
+    assert json.loads(host.run(request))["status"] == "healthy"
