@@ -111,7 +111,8 @@ const scenarios = {
       slow.onclose(() => reject(new Error("the client was told not to reconnect")));
     });
     for (const link of links) link.pause();
-    await a.invoke("flood", "slow", 200, 100_000);
+    // Must exceed the 10 MiB limit plus the socket buffers, which Linux can grow to 36 MiB.
+    await a.invoke("flood", "slow", 600, 100_000);
     for (const link of links) link.resume();
     await reconnected;
     // A client also reconnects if the connection breaks before the close message.
