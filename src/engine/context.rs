@@ -10,7 +10,7 @@ use crate::config::settings::Settings;
 use crate::engine::Action;
 use crate::engine::address::state::Addresses;
 use crate::engine::effects::Effects;
-use crate::engine::link::outbox::{Form, Outbox, Target};
+use crate::engine::link::outbox::{Form, Outbox, PreparedFrame, Target};
 use crate::engine::link::paths::address_token::AddressTokens;
 use crate::engine::link::pushes::Pushes;
 use crate::engine::link::sealing::Sealer;
@@ -227,9 +227,14 @@ impl Context {
 
     /// Sends one frame on a stream, without compression.
     pub(super) fn send_uncompressed(&mut self, to: Target, kind: u8, body: &[u8]) {
+        self.send_prepared(to, &[PreparedFrame { kind, body, compressed: None }]);
+    }
+
+    /// Sends frames as one message on a stream, without further compression.
+    pub(super) fn send_prepared(&mut self, to: Target, frames: &[PreparedFrame<'_>]) {
         for form in self.forms(to) {
-            self.trace_sent(to, kind, body);
-            self.outbox.uncompressed((to, form), kind, body, &mut self.counters);
+            frames.iter().for_each(|frame| self.trace_sent(to, frame.kind, frame.body));
+            self.outbox.prepared((to, form), frames, &mut self.counters);
         }
     }
 

@@ -27,11 +27,11 @@ pub struct Tuning {
     /// shows that more are under way. 1 or more.
     pub spreading_claims: usize,
     /// Number of peers from which members that join together announce in groups that they are
-    /// synced. With fewer, groups save few packets and only add their wait. Any value.
+    /// synced, and batch their versions. With fewer, that saves few packets. Any value.
     pub grouped_stage_peers: usize,
 
-    /// Minimum number of peers for load without a sign of strain. With fewer, batches save few
-    /// packets and only add their wait. Any value.
+    /// Number of peers from which a rumor counts fully towards load without a sign of strain. With
+    /// fewer peers, batches save fewer packets, and a rumor counts proportionally less. 1 or more.
     pub load_peers: usize,
     /// Number of times that the owner of arriving entries must change within the meter's window for
     /// load. A lower value saves packets sooner, and adds a collector's wait sooner. 1 or more.
@@ -112,7 +112,7 @@ impl Default for Tuning {
             surge_claims: 16,
             spreading_claims: 8,
             grouped_stage_peers: MANY_CHANGES,
-            load_peers: 7,
+            load_peers: 4 * SMALL_CLUSTER,
             load_changes: 32,
             fanout_max: 256,
             reads_fragments: true,

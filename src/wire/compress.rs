@@ -2,6 +2,7 @@
 //! any network.
 
 use super::codec::{Decoded, Malformed, Put, Reader, VARINT_MAX};
+use super::packet::put_frame;
 use crate::collections::allocation;
 
 /// Minimum size in bytes to compress. Smaller frames are not worth the time.
@@ -18,15 +19,28 @@ fn is_worth_it(plain: usize, packed: usize) -> bool {
 /// Compresses `plain` into the body of a frame; `None` if that saves too little, or if there is no
 /// memory for it.
 pub fn compress(plain: &[u8]) -> Option<Vec<u8>> {
-    if plain.len() < COMPRESS_MIN {
+    may_pay(plain).then(|| compress_all(plain))?
+}
+
+/// Like [`compress`], for one frame. A body whose sample does not compress is not copied.
+pub(crate) fn compress_frame(kind: u8, body: &[u8]) -> Option<Vec<u8>> {
+    if !may_pay(body) {
         return None;
     }
-    let sample = &plain[..plain.len().min(SAMPLE)];
-    if plain.len() > 2 * SAMPLE
-        && !is_worth_it(sample.len(), lz4_flex::block::compress(sample).len())
-    {
-        return None;
+    let mut plain = allocation::with_capacity(1 + VARINT_MAX + body.len()).ok()?;
+    put_frame(&mut plain, kind, body);
+    compress_all(&plain)
+}
+
+/// Whether the size and a sample of `plain` justify compressing all of it.
+fn may_pay(plain: &[u8]) -> bool {
+    if plain.len() <= 2 * SAMPLE {
+        return plain.len() >= COMPRESS_MIN;
     }
+    is_worth_it(SAMPLE, lz4_flex::block::compress(&plain[..SAMPLE]).len())
+}
+
+fn compress_all(plain: &[u8]) -> Option<Vec<u8>> {
     let room = lz4_flex::block::get_maximum_output_size(plain.len());
     let mut body = allocation::with_capacity(VARINT_MAX + room).ok()?;
     body.put_varint(plain.len() as u64);

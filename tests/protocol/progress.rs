@@ -1,7 +1,7 @@
-//! The progress checks: the failures that they are known to find, and their share of excuses.
+//! The progress checks: the incidents that they judge, and their share of excuses.
 
 use gossip_sim::checks::progress::latency::Carrier;
-use gossip_sim::checks::progress::{Check, Excuse, KnownFailure, Tally};
+use gossip_sim::checks::progress::{Check, Excuse, Tally};
 use gossip_sim::faults::adversary::{self, Adversary};
 use gossip_sim::faults::{Disturbance, Drill, HostDrill, Role, StreamDrill, Workload};
 use gossip_sim::run::{MS, SECOND, must, seeds, seeds_in};
@@ -16,8 +16,8 @@ struct Scenario {
 }
 
 impl Scenario {
-    /// Returns the known failures that the scenario meets. Panics on any other violation.
-    fn run(self, seed: u64) -> Vec<KnownFailure> {
+    /// Panics on a violation.
+    fn run(self, seed: u64) {
         println!("seed {seed}: {self:?}");
         let workloads = vec![self.workload];
         let how = Adversary { members: self.members, workloads, ..Adversary::default() };
@@ -30,7 +30,6 @@ impl Scenario {
         };
         assert!(tally.cases.get(&check) > Some(&0), "{check:?} has judged nothing");
         assert!(tally.excused.is_empty(), "the manual promises progress: {tally}");
-        tally.known.into_keys().collect()
     }
 }
 
@@ -57,35 +56,13 @@ fn burst_of_writes(rate: u32) -> Scenario {
     Scenario { workload: Workload::Latency, members: 3, drill: Drill::DisturbStream(drill) }
 }
 
-/// The table of known failures, each with the scenario that shows it.
-fn scenario_of(failure: KnownFailure) -> Scenario {
-    match failure {
-        KnownFailure::WriteBacklogNeverEnds => burst_of_writes(900),
-    }
-}
-
-#[test]
-fn known_failures_still_fail() {
-    for seed in seeds(1) {
-        for failure in KnownFailure::ALL.iter().copied() {
-            assert_eq!(
-                scenario_of(failure).run(seed),
-                [failure],
-                "if you have fixed {failure:?}, remove it from `KnownFailure`, and move its \
-                 scenario to `incidents_leave_the_cluster_working`"
-            );
-        }
-    }
-}
-
 #[test]
 fn paused_listener_gets_a_gap_when_a_leaving_publisher_gives_up() {
     for seed in seeds(2) {
-        assert_eq!(leave_during_pause(4000, 0).run(seed), []);
+        leave_during_pause(4000, 0).run(seed);
     }
 }
 
-/// Most of these differ from a known failure in only one respect.
 #[test]
 fn incidents_leave_the_cluster_working() {
     let scenarios = [
@@ -98,10 +75,11 @@ fn incidents_leave_the_cluster_working() {
         leave_during_pause(30_000, 25_000),
         uplink(20, 250_000),
         burst_of_writes(200),
+        burst_of_writes(900),
     ];
     for seed in seeds(1) {
         for scenario in scenarios {
-            assert_eq!(scenario.run(seed), []);
+            scenario.run(seed);
         }
     }
 }
@@ -116,7 +94,7 @@ fn election_on_three_hosts_survives_the_loss_of_one() {
     ];
     for seed in seeds(1) {
         for drill in drills {
-            assert_eq!(three_hosts(drill).run(seed), []);
+            three_hosts(drill).run(seed);
         }
     }
 }
@@ -152,7 +130,7 @@ fn share_max(excuse: Excuse) -> f64 {
 
 #[test]
 #[ignore = "slow"]
-fn random_runs_need_few_excuses_and_find_the_known_failures() {
+fn random_runs_need_few_excuses() {
     let tally = soak(300);
     for check in
         [Check::Elections, Check::Messages, Check::Requests, Check::Joining, Check::Latency]
@@ -162,5 +140,4 @@ fn random_runs_need_few_excuses_and_find_the_known_failures() {
     for excuse in tally.excused.keys().copied() {
         assert!(tally.share(excuse) <= share_max(excuse), "{excuse:?} covers too many cases");
     }
-    assert_eq!(Vec::from_iter(tally.known.into_keys()), KnownFailure::ALL);
 }

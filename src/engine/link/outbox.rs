@@ -56,6 +56,15 @@ const QUEUE_MAX: usize = 16_384;
 /// Number of packets for which memory is kept between calls: the hops of a rumor and its answer.
 const CAPACITY_KEPT: usize = 8;
 
+/// A frame for a stream whose sender has already decided on its compression.
+#[derive(Clone, Copy, Debug)]
+pub(in crate::engine) struct PreparedFrame<'a> {
+    pub kind: u8,
+    pub body: &'a [u8],
+    /// The body of the `COMPRESSED` frame that replaces it, if compression pays.
+    pub compressed: Option<&'a [u8]>,
+}
+
 /// Open packets by destination, and the queue of completed ones.
 #[derive(Debug)]
 pub(in crate::engine) struct Outbox {
@@ -196,18 +205,25 @@ impl Outbox {
         self.open.push((target, form, bytes));
     }
 
-    /// Sends one frame on a stream, without compression.
-    pub(in crate::engine) fn uncompressed(
+    /// Sends frames as one message on a stream, without further compression.
+    pub(in crate::engine) fn prepared(
         &mut self,
         (target, form): (Target, Form),
-        kind: u8,
-        body: &[u8],
+        frames: &[PreparedFrame<'_>],
         counters: &mut Counters,
     ) {
-        let size = Outbox::frame_size(body.len());
+        let bodies = frames.iter().map(|frame| frame.compressed.unwrap_or(frame.body));
+        let size = bodies.map(|body| Outbox::frame_size(body.len())).sum();
         let Some(mut bytes) = self.begin_large((target, form), size, counters) else { return };
-        count(kind, body.len(), counters);
-        packet::put_frame(&mut bytes, kind, body);
+        for frame in frames {
+            count(frame.kind, frame.body.len(), counters);
+            if let Some(body) = frame.compressed {
+                count(kind::COMPRESSED, body.len(), counters);
+                packet::put_frame(&mut bytes, kind::COMPRESSED, body);
+            } else {
+                packet::put_frame(&mut bytes, frame.kind, frame.body);
+            }
+        }
         self.send(target, Path::Stream, bytes, counters);
     }
 

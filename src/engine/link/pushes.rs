@@ -8,7 +8,8 @@ use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use crate::engine::link::fragments::Outgoing;
-use crate::engine::pace::budgets::push::{PushWindow, QUEUE_DELAY_MAX};
+use crate::engine::pace::budgets::push::{PushWindow, QUEUE_DELAY_MAX, QUEUE_GROWTH};
+use crate::engine::pace::timeouts::HOP_MIN;
 use crate::model::{Held, LifeId};
 use crate::time::Time;
 
@@ -27,6 +28,8 @@ pub(in crate::engine) struct Push {
     /// The entries follow this sequence number.
     pub after: u64,
     pub bytes: usize,
+    /// Bytes that a prompt acknowledgement returns to the rumor budget.
+    pub tokens: usize,
     /// When the acknowledgement arrives if nothing is queued or lost.
     pub due: Time,
     /// Whether `due` is based on a measured RTT. If not, a delay says nothing about queues.
@@ -37,6 +40,13 @@ pub(in crate::engine) struct Push {
     pub fragments: Option<Outgoing>,
 }
 
+impl Push {
+    /// Whether its acknowledgement has taken longer than the RTT and wakeups explain.
+    fn is_late(&self, now: Time) -> bool {
+        now >= self.due + HOP_MIN
+    }
+}
+
 /// The unacknowledged pushes of this node.
 #[derive(Debug, Default)]
 pub(in crate::engine) struct Pushes {
@@ -44,6 +54,10 @@ pub(in crate::engine) struct Pushes {
     open: BTreeMap<Key, (Push, usize)>,
     in_flight: usize,
     window: PushWindow,
+    /// See [`Pushes::take_refund`].
+    refund: usize,
+    /// Until this time, some member is expected to have a queue of unread pushes.
+    backlog_until: Time,
     /// For each rumor, the most bytes that were in flight with a copy that needed no retry.
     delivered: BTreeMap<(LifeId, u64), usize>,
     /// Owners with a large value on its way through the cluster: until when, and its fanout here.
@@ -68,6 +82,11 @@ impl Pushes {
     /// See [`PushWindow::queue_allowance`].
     pub(in crate::engine) fn queue_allowance(&self, now: Time) -> Duration {
         self.window.queue_allowance(now).min(LOST_AFTER)
+    }
+
+    /// Whether acknowledgements show a standing queue, on this node's link or at some member.
+    pub(in crate::engine) fn is_queueing(&self, now: Time) -> bool {
+        now < self.backlog_until || self.queue_allowance(now) >= HOP_MIN * QUEUE_GROWTH
     }
 
     pub(in crate::engine) fn add(&mut self, key: Key, push: Push) {
@@ -95,6 +114,16 @@ impl Pushes {
             if !push.is_retried {
                 *delivered = queued.max(*delivered);
             }
+            // A lost packet delays one push, but a queue also delays the next push.
+            let next = || self.open.range(key..=(peer, owner, u64::MAX)).next();
+            if push.is_late(now) && next().is_some_and(|(_, (next, _))| next.is_late(now)) {
+                let delay = now.since(push.due).min(QUEUE_DELAY_MAX);
+                self.backlog_until = self.backlog_until.max(now + delay);
+            }
+            // Refunds from the fast members would let this node flood a slow member.
+            if !push.is_retried && !push.is_late(now) && now >= self.backlog_until {
+                self.refund = self.refund.saturating_add(push.tokens);
+            }
             // A sends copies to B and then to C. If only B needs a retry, the cause is not A's
             // link, whose queue would have delayed or dropped the later copy too.
             let is_random_loss = push.is_retried && queued < *delivered;
@@ -102,6 +131,11 @@ impl Pushes {
                 self.window.on_ack(now, queued, now.since(push.due));
             }
         }
+    }
+
+    /// Takes the tokens of the pushes that were acknowledged without loss or queueing delay.
+    pub(in crate::engine) fn take_refund(&mut self) -> usize {
+        std::mem::take(&mut self.refund)
     }
 
     /// Notes that the hop of a push has timed out.

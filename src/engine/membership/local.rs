@@ -74,7 +74,9 @@ pub(in crate::engine) fn drain(cx: &mut Context) {
 fn drain_piece(cx: &mut Context) {
     let store = cx.store.clone();
     if !store.is_draining() {
-        cx.pace.flood.on_cut(cx.now, store.written_bytes());
+        let is_drained = cx.pace.flood.backlog_end().is_some_and(|end| is_held_by_peer(cx, end));
+        let writes = store.last_seq().saturating_sub(cx.members.local().log.held().watermark);
+        cx.pace.flood.on_cut(cx.now, store.written_bytes(), writes, is_drained);
         cx.timers.set(Timer::Cut, cx.pace.flood.next_cut().unwrap_or(Time::NEVER));
     }
     if !store.is_dirty() {
@@ -92,6 +94,11 @@ fn drain_piece(cx: &mut Context) {
     if has_advanced {
         spread(cx);
     }
+}
+
+/// Whether some member has acknowledged all of this node's entries up to `seq`.
+fn is_held_by_peer(cx: &Context, seq: u64) -> bool {
+    cx.members.others().any(|(_, member)| member.peer.offset(cx.me(), cx.me()) >= Some(seq))
 }
 
 /// Sends this node's new numbers to others.

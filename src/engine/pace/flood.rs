@@ -4,6 +4,9 @@
 //! ones, and a key that is set and deleted leaves nothing. So the work of all members follows the
 //! number of keys, and not the number of writes. Sync carries the entries, which takes a while if
 //! they are many; the keys that are written most often are sent ahead of them.
+//!
+//! Once a member has received the entries that started the flood, the interval halves with each cut
+//! until rumors take over. If the flood returns immediately, the next attempt backs off.
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
@@ -25,6 +28,17 @@ const CUT_INTERVAL_MIN: Duration = Duration::from_millis(1);
 /// default gossip interval.
 const CUT_INTERVAL_MAX: Duration = Duration::from_millis(100);
 
+/// A flood that begins this soon after a recovery continues the previous flood.
+const RELAPSE_TIME: Duration = CUT_INTERVAL_MAX.saturating_mul(2);
+
+/// Maximum backoff between two attempts to recover. An attempt takes about [`CUT_INTERVAL_MAX`], so
+/// a writer that stays too fast spends 5% of its time on them.
+const BACKOFF_MAX: Duration = Duration::from_secs(2);
+
+/// Overwritten or deleted writes per second from which cuts continue without congestion. Only a
+/// tight loop reaches it, and rumors would turn its writes into work and tombstones at every member.
+const TIGHT_LOOP_RATE: f64 = 50e3;
+
 /// Maximum number of keys of a cut that are sent ahead. Each needs a segment of its own, so more of
 /// them would bring back the work that the cuts save.
 const AHEAD_MAX: usize = 32;
@@ -36,6 +50,14 @@ pub(in crate::engine) struct Flood {
     next_cut: Option<Time>,
     /// Time from the last cut to the next.
     interval: Duration,
+    /// When the flood began, not counting relapses.
+    began: Time,
+    /// Earliest time for the next attempt to recover.
+    retry_at: Time,
+    /// Until this time, a new flood is a relapse.
+    relapse_until: Time,
+    /// The last sequence number that was left to sync when the flood began. `None` without rumors.
+    backlog_end: Option<u64>,
     /// No cut at all is due, so that members catch up for a proof of delivery.
     is_held: bool,
     /// The same for good, because a leaving node is handing off its entries.
@@ -51,10 +73,23 @@ pub(in crate::engine) struct Flood {
 
 impl Flood {
     /// Notes that entries are too many for rumors. `written`: bytes that hosts have written in all.
-    pub(in crate::engine) fn begin(&mut self, now: Time, written: u64) {
-        if self.next_cut.is_none() {
-            self.plan_cut(now, CUT_INTERVAL_MIN, written);
+    /// `backlog_end`: the last sequence number that rumors have skipped.
+    pub(in crate::engine) fn begin(&mut self, now: Time, written: u64, backlog_end: Option<u64>) {
+        if self.next_cut.is_some() {
+            return;
         }
+        if now >= self.relapse_until {
+            self.began = now;
+        }
+        let age = now.since(self.began);
+        self.retry_at = now + age.min(BACKOFF_MAX);
+        self.backlog_end = backlog_end;
+        self.plan_cut(now, age.clamp(CUT_INTERVAL_MIN, CUT_INTERVAL_MAX), written);
+    }
+
+    /// The sequence number up to which a member must hold all entries for the flood to end.
+    pub(in crate::engine) fn backlog_end(&self) -> Option<u64> {
+        self.next_cut.and(self.backlog_end)
     }
 
     fn plan_cut(&mut self, now: Time, interval: Duration, written: u64) {
@@ -81,14 +116,34 @@ impl Flood {
         self.is_held_forever = true;
     }
 
-    /// Notes that a cut begins. The flood ends if rumors could have carried all writes of the last
-    /// interval. Only the longest one shows that, because hosts may pause for a shorter time.
-    pub(in crate::engine) fn on_cut(&mut self, now: Time, written: u64) {
+    /// Notes that a cut begins. `writes`: number of writes since the last cut. `is_drained`: a
+    /// member has reached [`Flood::backlog_end`].
+    ///
+    /// The flood also ends if the application has slowed down. Only the longest interval shows
+    /// that, because a busy application may pause for a shorter time.
+    pub(in crate::engine) fn on_cut(
+        &mut self,
+        now: Time,
+        written: u64,
+        writes: u64,
+        is_drained: bool,
+    ) {
+        // The last cut's keys estimate how many of the new writes remain.
+        let coalesced = writes.saturating_sub(self.keys) as f64;
+        let is_tight_loop = coalesced >= TIGHT_LOOP_RATE * self.interval.as_secs_f64();
         (self.keys, self.writes) = (0, 0);
         self.busiest.clear();
-        if self.next_cut.take_if(|at| *at <= now).is_some()
-            && (self.interval < CUT_INTERVAL_MAX
-                || written - self.written >= WAITING_BYTES_MAX as u64)
+        if self.next_cut.take_if(|at| *at <= now).is_none() {
+            return;
+        }
+        if is_drained && now >= self.retry_at && !is_tight_loop {
+            // Rumors that directly followed a large cut would queue behind it, and relapse.
+            if self.interval > CUT_INTERVAL_MIN {
+                self.plan_cut(now, self.interval / 2, written);
+            }
+            self.relapse_until = now + RELAPSE_TIME;
+        } else if self.interval < CUT_INTERVAL_MAX
+            || written - self.written >= WAITING_BYTES_MAX as u64
         {
             self.plan_cut(now, CUT_INTERVAL_MAX.min(2 * self.interval), written);
         }

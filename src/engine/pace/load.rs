@@ -1,4 +1,7 @@
 //! Load: whether many owners write at once. Entries travel in batches then, and repairs wait.
+//!
+//! Batches save packets but add latency, so they start early only under strain: late timers or
+//! late acknowledgements. Without strain, a rumor counts in proportion to the cluster's size.
 
 use std::time::Duration;
 
@@ -44,8 +47,8 @@ const ACK_DELAY_STEP: Duration = Duration::from_millis(1);
 #[derive(Debug, Default)]
 pub(in crate::engine) struct LoadMeter {
     owner: LifeId,
-    /// Changes of the owner, and the time of the first one.
-    changes: (u32, Time),
+    /// Weighted changes of the owner, and the time of the first change.
+    changes: (f32, Time),
     /// Time of the last change.
     changed: Time,
     high_until: Time,
@@ -73,20 +76,23 @@ impl LoadMeter {
         if lag >= LAG_STEP {
             self.note_strain(now);
         }
-        let is_easy = peers < tuning.load_peers && now >= self.strained_until;
-        if std::mem::replace(&mut self.owner, owner) == owner || is_easy {
+        if std::mem::replace(&mut self.owner, owner) == owner {
             return;
         }
         if now.since(self.changes.1) > CHANGES_TIME + lag * HOPS {
-            self.changes = (0, now);
+            self.changes = (0.0, now);
         }
         if !self.is_high(now) {
             self.return_time = Duration::ZERO;
         }
-        // A node that lacks processor time has load with fewer rumors.
-        let weight = (lag.div_duration_f32(LAG_STEP) as u32).clamp(1, WEIGHT_MAX);
-        (self.changes.0, self.changed) = (self.changes.0.saturating_add(weight), now);
-        if self.changes.0 >= tuning.load_changes {
+        self.changes.0 += if self.is_strained(now) {
+            // A node that lacks processor time has load with fewer rumors.
+            (lag.div_duration_f32(LAG_STEP) as u32).clamp(1, WEIGHT_MAX) as f32
+        } else {
+            (peers as f32 / tuning.load_peers as f32).min(1.0)
+        };
+        self.changed = now;
+        if self.changes.0 >= tuning.load_changes as f32 {
             self.high_until = self.high_until.max(now + LOAD_KEPT);
         }
     }
@@ -96,12 +102,18 @@ impl LoadMeter {
         self.strained_until = now + LOAD_KEPT;
     }
 
+    /// Whether this node or a peer has recently failed to keep up.
+    pub(in crate::engine) fn is_strained(&self, now: Time) -> bool {
+        now < self.strained_until
+    }
+
     /// Notes the time that entries of this node have needed to return to it in a batch. `rtt`: the
     /// usual RTT, half of which each hop takes even without queues.
     pub(in crate::engine) fn note_return(&mut self, now: Time, time: Duration, rtt: Duration) {
         self.return_time = time.min(QUEUE_TIME_MAX);
         // Overloaded members pass on few entries. That must not look like the end of the load.
         if time >= REPAIR_DELAY_MIN + rtt * HOPS / 2 && now.since(self.changed) <= time {
+            self.note_strain(now);
             self.high_until = self.high_until.max(now + LOAD_KEPT + self.return_time * HOPS);
         }
     }
@@ -152,7 +164,7 @@ impl LoadMeter {
         if self.is_high(now) || now.since(self.changes.1) > CHANGES_TIME {
             0
         } else {
-            self.changes.0
+            self.changes.0 as u32
         }
     }
 
@@ -193,6 +205,7 @@ mod tests {
             let (mut meter, mut now) = (LoadMeter::default(), START);
             for n in 0..500 {
                 now += Duration::from_millis(pause_ms);
+                meter.note_strain(now);
                 meter.note(now, LifeId(1 + n % owners), 50, Duration::ZERO, &Tuning::default());
             }
             assert_eq!(meter.is_high(now), is_high, "{owners} owners, {pause_ms} ms");

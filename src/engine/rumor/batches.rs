@@ -9,12 +9,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::engine::context::Context;
+use crate::engine::pace::timeouts::Wait;
 use crate::engine::rumor::collector::Collector;
 use crate::engine::rumor::flight::Flight;
 use crate::engine::rumor::hops::{self, Encoded, Hop, Hops, Payload, Started};
 use crate::engine::rumor::meters;
 use crate::engine::rumor::policy::{COALESCE_TIME, Kind, rumor_room};
 use crate::engine::rumor::tree::{self, Branch};
+use crate::engine::rumor::versions::is_version;
 use crate::engine::sync::Sync;
 use crate::model::LifeId;
 use crate::time::Time;
@@ -86,7 +88,10 @@ impl BatchRumors {
 
     /// Submits a segment of this node, whose last number is `to`.
     pub(super) fn submit(&mut self, cx: &mut Context, hops: &mut Hops, segment: &[u8], to: u64) {
-        self.flight.add(cx, to);
+        // The long wait of a version must neither block later writes nor count as overload.
+        if !is_version(segment) {
+            self.flight.add(cx, to);
+        }
         if self.flight.lost >= LOST_FLIGHTS_MAX {
             self.flight.lost = 0;
             hops.avoid(cx.now, Kind::Batches, self.last_collector);
@@ -151,7 +156,9 @@ impl BatchRumors {
         // Members that are busy would only queue smaller batches.
         let hop_time = cx.pace.load.ack_delay().max(cx.pace.health.lag());
         self.due = loop {
-            let due = self.collector.due(room, hop_time.clamp(GATHER_TIME, GATHER_TIME_MAX));
+            let may_wait = self.collector.items().all(|item| is_version(&item.bytes));
+            let gather_min = if may_wait { GATHER_TIME_MAX } else { GATHER_TIME };
+            let due = self.collector.due(room, hop_time.clamp(gather_min, GATHER_TIME_MAX));
             if due > cx.now {
                 break due;
             }
@@ -217,6 +224,9 @@ impl BatchRumors {
 /// Handles `BATCH_ACK`. Its delay shows how long the queues of the members are.
 pub(super) fn on_ack(cx: &mut Context, hops: &mut Hops, sender: LifeId, id: u32) {
     let acked = hops.on_ack(cx, Kind::Batches, sender, id);
+    if acked.is_some_and(|acked| cx.now.since(acked.sent) >= cx.timeout(sender, Wait::Path)) {
+        cx.pace.load.note_strain(cx.now);
+    }
     // A second acknowledgement shows that the first one was not lost, but late.
     if acked.is_none_or(|acked| acked.is_late) {
         hops::note_late(cx, sender);

@@ -1,5 +1,9 @@
 //! The limit on the bytes of one kind of rumor. Its second half is a reserve for repeats and for
 //! quiet owners, so that one busy source cannot delay the others.
+//!
+//! Prompt acknowledgements of entries return their bytes, so the budget works as a congestion
+//! window. For example, B acknowledges A's rumors within 1 ms, and A can spend the same bytes again
+//! every millisecond. Once B falls behind, A is left with the bucket's base rate.
 
 use std::time::Duration;
 
@@ -17,6 +21,10 @@ const OWNERS_KEPT: usize = 256;
 
 /// Share of the bytes above the reserve that are left after a few rumors, but not during a burst.
 const QUIET_SHARE: f64 = 0.75;
+
+/// Share of the bytes above the reserve that refunds can restore. It is below [`QUIET_SHARE`], so
+/// that a busy owner shares its work with relays instead of sending every copy itself.
+const REFUNDED_SHARE: f64 = 0.5;
 
 /// Bytes that may be sent now.
 #[derive(Debug)]
@@ -46,6 +54,11 @@ impl Budget {
             self.spent.insert(owner, now);
         }
         is_allowed
+    }
+
+    /// Returns bytes that have left the network without meeting congestion.
+    pub(super) fn refund(&mut self, bytes: usize) {
+        self.bucket.refund(bytes, self.reserve * (1.0 + REFUNDED_SHARE));
     }
 
     /// Bytes that may be spent on a wider tree. None during a burst, whose later rumors would have

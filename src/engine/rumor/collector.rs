@@ -44,6 +44,10 @@ impl<T> Collector<T> {
         self.queue.is_empty()
     }
 
+    pub(super) fn items(&self) -> impl Iterator<Item = &T> {
+        self.queue.iter().map(|(_, _, item)| item)
+    }
+
     /// Adds an item of `size` bytes. Returns false, and drops it, if too many wait.
     pub(super) fn add(&mut self, life: LifeId, size: usize, item: T) -> bool {
         let has_room = self.bytes < QUEUED_BYTES_MAX

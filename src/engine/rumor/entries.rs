@@ -18,10 +18,11 @@ use crate::engine::pace::budgets::push::QUEUE_DELAY_MAX;
 use crate::engine::pace::timeouts::{REQUEST_MIN, Wait};
 use crate::engine::rumor::hops::{Encoded, Hop, Hops, Payload, Receipt};
 use crate::engine::rumor::policy::{BRANCH_TRIES, Kind, RUMOR_HEAD_BYTES};
-use crate::engine::rumor::push::{self, Span, Transport};
+use crate::engine::rumor::push::{self, Span};
+use crate::engine::rumor::route::{self, Route, Stage};
 use crate::engine::rumor::tree::{self, Branch, Shape, TREE_FANOUT};
 use crate::engine::rumor::{fanout, meters};
-use crate::engine::sync::Sync;
+use crate::engine::sync::{SharedEncoding, Sync};
 use crate::model::{Held, LifeId, RingRange};
 use crate::time::Time;
 use crate::wire::frame::{Announcement, Frame, Purpose, Rumor, Statement, kind};
@@ -41,7 +42,7 @@ enum Content {
     /// A segment that fits a datagram.
     Small(Timed),
     /// A larger segment. It is kept only for fragments, because streams read the log.
-    Large(Option<Timed>),
+    Large(Option<Timed>, SharedEncoding),
 }
 
 /// Entries of an owner that go down the tree.
@@ -63,17 +64,22 @@ impl News {
         News { span, content: Content::Small(segment) }
     }
 
-    /// Pushes a larger segment, or announces it if the push window is full. A narrow tree may
-    /// overdraw the window, because its members would request the same bytes one RTT later.
-    pub(super) fn large(cx: &Context, span: Span, segment: Option<Timed>) -> News {
-        if cx.pushes.available() == 0 {
-            return News::announced(span.owner, span.to);
+    /// Pushes a larger segment.
+    pub(super) fn large(span: Span, segment: Option<Timed>) -> News {
+        let segment = segment.filter(|_| span.bytes <= push::SEGMENT_MAX);
+        News { span, content: Content::Large(segment, SharedEncoding::default()) }
+    }
+
+    /// Forwards a larger segment of another owner.
+    fn relayed(cx: &Context, span: Span, segment: Option<Timed>) -> News {
+        match route::choose(cx, span, Stage::Relay) {
+            Route::Announcement => News::announced(span.owner, span.to),
+            _ => News::large(span, segment),
         }
-        News { span, content: Content::Large(segment.filter(|_| span.bytes <= push::SEGMENT_MAX)) }
     }
 
     fn is_large(&self) -> bool {
-        matches!(self.content, Content::Large(_))
+        matches!(self.content, Content::Large(..))
     }
 
     fn announcement(&self, range: RingRange) -> Announcement {
@@ -86,7 +92,8 @@ impl News {
     }
 
     /// Sends a try of a large segment. Returns false if the peer must pull it.
-    fn send_large(&self, cx: &mut Context, to: Target, hop: &Hop, segment: Option<&Timed>) -> bool {
+    fn send_large(&self, cx: &mut Context, to: Target, hop: &Hop) -> bool {
+        let Content::Large(segment, encoding) = &self.content else { return false };
         let (span, range) = (self.span, hop.range(cx).unwrap_or(RingRange::NONE));
         if hop.tries > 0 {
             let is_polled = push::poll(cx, to, span);
@@ -95,18 +102,18 @@ impl News {
             }
             return is_polled;
         }
-        match (push::transport(cx, hop.peer, span), segment) {
-            (Some(Transport::Fragments), Some(segment)) => {
+        match (route::choose(cx, span, Stage::Hop(hop.peer)), segment) {
+            (Route::Fragments, Some(segment)) => {
                 push::send_fragments(cx, to, span, &rumor(cx, range, segment))
             }
-            (Some(Transport::Stream), _) => {
-                push::send_stream(cx, to, span, self.announcement(range))
+            (Route::Stream, _) => {
+                push::send_stream(cx, to, span, self.announcement(range), encoding)
             }
             _ => false,
         }
     }
 
-    /// The fanout of a push. `spare`: bytes that the rate limit has for a wider tree.
+    /// The fanout of a push. `spare`: bytes that the budget has for a wider tree.
     fn fanout(&self, cx: &Context, branch: Branch, spare: usize) -> usize {
         let Span { owner, bytes, .. } = self.span;
         let affordable =
@@ -116,7 +123,8 @@ impl News {
             return TREE_FANOUT;
         }
         let receivers = || tree::receivers(cx, branch).filter(|life| *life != owner);
-        let must_pull = |peer: &LifeId| push::transport(cx, *peer, self.span).is_none();
+        let must_pull =
+            |peer: &LifeId| route::choose(cx, self.span, Stage::Hop(*peer)) == Route::Announcement;
         if self.is_large() && receivers().filter(must_pull).nth(cx.tuning.uploads).is_some() {
             return TREE_FANOUT; // This node would refuse some of their requests.
         }
@@ -147,7 +155,7 @@ impl Payload for News {
         match self.content {
             Content::Small(_) => self.span.bytes + RUMOR_HEAD_BYTES,
             // The push window limits the bytes of large segments, and hops never repeat them.
-            Content::Large(_) | Content::Nothing => ANNOUNCEMENT_BYTES,
+            Content::Large(..) | Content::Nothing => ANNOUNCEMENT_BYTES,
         }
     }
 
@@ -166,7 +174,7 @@ impl Payload for News {
             cx.pushes.note_retry((hop.peer, self.span.owner, self.span.to));
         }
         match &self.content {
-            Content::Large(segment) if self.send_large(cx, to, hop, segment.as_ref()) => return,
+            Content::Large(..) if self.send_large(cx, to, hop) => return,
             Content::Small(_) if hop.tries == 0 => push::track(cx, hop.peer, self.span, 1, None),
             _ => {}
         }
@@ -258,7 +266,7 @@ pub(super) fn on_rumor(
         let span = Span { owner: head.owner, after: head.from, to: head.to, bytes: bytes.len() };
         let segment = (bytes.to_vec(), cx.began);
         let news = if is_large {
-            News::large(cx, span, Some(segment))
+            News::relayed(cx, span, Some(segment))
         } else {
             News::small(span, segment)
         };
@@ -306,7 +314,11 @@ pub(super) fn pass_on(cx: &mut Context, hops: &mut Hops, announcement: Announcem
                 .segment_of(owner, to, push::SEGMENT_MAX, cx.now)
                 .filter(|_| after + 1 == to);
             let bytes = member.log.missing_bytes(&Held::all_except(after, to), usize::MAX);
-            News::large(cx, Span { owner, after, to, bytes }, segment.map(|bytes| (bytes, cx.now)))
+            News::relayed(
+                cx,
+                Span { owner, after, to, bytes },
+                segment.map(|bytes| (bytes, cx.now)),
+            )
         }
         None => News::announced(owner, to),
     };

@@ -217,7 +217,7 @@ impl Hops {
                 cx.members.claim(*peer).is_some_and(|c| !c.status.is_accused())
             });
         }
-        let cost = payload.size() * shape.fanout;
+        let cost = payload.size() * parts.len();
         if !parts.is_empty() && !self.lane(kind).budget.spend(cx.now, owner, cost) {
             cx.counters.rumors_held_back += 1;
             return None;
@@ -248,6 +248,11 @@ impl Hops {
     /// Time until a payload of this size leaves the reserve of the budget untouched.
     pub(super) fn budget_wait(&mut self, now: Time, kind: Kind, size: usize) -> Duration {
         self.lane(kind).budget.wait_for(now, size * TREE_FANOUT)
+    }
+
+    /// Credits the budget with the entries that members have acknowledged promptly.
+    pub(super) fn collect_refund(&mut self, cx: &mut Context) {
+        self.lane(Kind::Entries).budget.refund(cx.pushes.take_refund());
     }
 
     /// Passes over a collector for a while.

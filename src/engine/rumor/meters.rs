@@ -7,13 +7,22 @@ use crate::time::Time;
 
 /// Notes that a rumor of an owner has caused work.
 pub(super) fn note_load(cx: &mut Context, owner: LifeId) {
+    if cx.pushes.is_queueing(cx.now) {
+        cx.pace.load.note_strain(cx.now);
+    }
     cx.pace.load.note(cx.now, owner, cx.members.peer_count(), cx.pace.health.lag(), &cx.tuning);
 }
 
-/// Notes that this node has more entries to send than rumors can carry.
-pub(super) fn note_flood(cx: &mut Context) {
+/// Whether saving packets matters more than latency now.
+pub(super) fn is_strained(cx: &Context) -> bool {
+    cx.pace.load.is_strained(cx.now) || cx.members.peer_count() >= cx.tuning.load_peers
+}
+
+/// Notes that this node has more entries to send than rumors can carry. `backlog_end`: the last
+/// sequence number that rumors have skipped.
+pub(super) fn note_flood(cx: &mut Context, backlog_end: Option<u64>) {
     if cx.is_staying() {
-        cx.pace.flood.begin(cx.now, cx.store.written_bytes());
+        cx.pace.flood.begin(cx.now, cx.store.written_bytes(), backlog_end);
         cx.timers.set(Timer::Cut, cx.pace.flood.next_cut().unwrap_or(Time::NEVER));
     }
 }

@@ -28,7 +28,9 @@ mod own;
 mod policy;
 mod push;
 mod records;
+mod route;
 pub(in crate::engine) mod tree;
+mod versions;
 mod window;
 
 use std::time::Duration;
@@ -197,6 +199,7 @@ impl Rumors {
 
     /// Sets the timers of this room. Call it at the end of each call of the engine.
     pub(super) fn schedule(&mut self, cx: &mut Context) {
+        self.hops.collect_refund(cx);
         if let Some(at) = self.batches.flight.take_end() {
             self.own.resume(at);
         }

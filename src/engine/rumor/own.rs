@@ -10,14 +10,16 @@ use std::time::Duration;
 use crate::engine::context::Context;
 use crate::engine::log::serve::Receiver;
 use crate::engine::pace::flood::WAITING_BYTES_MAX;
-use crate::engine::pace::timeouts::Wait;
+use crate::engine::pace::timeouts::{HOP_MIN, Wait};
 use crate::engine::rumor::batches::{self, BatchRumors};
 use crate::engine::rumor::entries::{self, News};
 use crate::engine::rumor::hops::{Hops, Payload};
 use crate::engine::rumor::meters;
 use crate::engine::rumor::policy::{COALESCE_TIME, Kind, rumor_room};
 use crate::engine::rumor::push::Span;
+use crate::engine::rumor::route::{self, Route, Stage};
 use crate::engine::rumor::tree::Branch;
+use crate::engine::rumor::versions;
 use crate::engine::rumor::window::{self, Window};
 use crate::model::Held;
 use crate::time::Time;
@@ -26,6 +28,10 @@ use crate::time::Time;
 /// Otherwise a sudden load would fill all queues before batches begin. The longest pause is about
 /// the time that entries wait for a batch.
 const COALESCE_FACTOR_MAX: u32 = 16;
+
+/// Number of writes per [`COALESCE_TIME`] that are sent without waiting for further writes. Fewer
+/// writes would save too few packets to justify the delay.
+const IMMEDIATE_WRITES: u32 = 4;
 
 /// Maximum number of segments sent at one time. They hold a little more than may wait without a
 /// flood, so that a smaller burst leaves at once.
@@ -48,6 +54,10 @@ pub(super) struct OwnEntries {
     /// Time of the last rumor, and of the next one if entries wait.
     last: Time,
     due: Time,
+    /// The last sequence number that was counted towards [`IMMEDIATE_WRITES`].
+    counted: u64,
+    /// When the counted writes would end if they were spaced at that rate.
+    counted_until: Time,
     window: Window,
     /// When the last rumor was started.
     started: Time,
@@ -62,6 +72,8 @@ impl OwnEntries {
             sent: 0,
             last: now,
             due: Time::NEVER,
+            counted: 0,
+            counted_until: now,
             window: Window::default(),
             started: now,
             bulk_until: now,
@@ -80,17 +92,32 @@ impl OwnEntries {
         }
     }
 
-    /// Sends new entries: at once after a quiet time, otherwise a little later together with
-    /// further ones.
+    /// Sends new entries: at once if writes are sparse, and otherwise a little later together with
+    /// further entries.
     pub(super) fn on_written(&mut self, cx: &mut Context, ways: &mut Ways<'_>) {
+        self.count_writes(cx);
         if self.due == Time::NEVER {
-            self.due = self.last + pause(cx);
+            let is_dense = self.counted_until > cx.now + COALESCE_TIME;
+            let is_contended = contention(cx) > 1 || batches::are_on(cx);
+            // On a long path, the pause adds little to the latency.
+            let is_far = cx.members.usual_rtt(cx.me()).is_some_and(|rtt| rtt >= HOP_MIN);
+            let coalesces = is_dense || is_contended || is_far || cx.pushes.is_queueing(cx.now);
+            self.due = if coalesces { self.last + pause(cx) } else { cx.now };
         }
         // The busy keys of a flood do not wait for a flight.
         if cx.pace.flood.next_cut().is_some() {
             self.due = cx.now;
         }
         self.send(cx, ways);
+    }
+
+    /// Adds the new writes to a leaky bucket, which remembers a burst for one more pause.
+    fn count_writes(&mut self, cx: &Context) {
+        let end = cx.members.local().log.held().watermark;
+        let writes = u32::try_from(end.saturating_sub(self.counted)).unwrap_or(u32::MAX);
+        let level = self.counted_until.since(cx.now) + COALESCE_TIME / IMMEDIATE_WRITES * writes;
+        self.counted = end;
+        self.counted_until = cx.now + level.min(2 * COALESCE_TIME);
     }
 
     /// Lets entries wait no longer, because this node is about to leave.
@@ -112,7 +139,7 @@ impl OwnEntries {
             self.skip_flood(cx, ways);
         }
         // A burst of each of many owners would fill all queues before batches begin.
-        let changes = cx.pace.load.recent_changes(cx.now);
+        let changes = contention(cx);
         for _ in 0..(SEGMENTS_MAX >> changes.saturating_sub(1).min(SEGMENTS_MAX.ilog2())) {
             if !self.send_next(cx, ways) {
                 return;
@@ -153,23 +180,22 @@ impl OwnEntries {
             self.sent = end;
             // Without rumors nothing else shows that hosts are too fast.
             if is_silent && cx.members.local().log.has_surplus() {
-                meters::note_flood(cx);
+                meters::note_flood(cx, None);
             }
             return false;
         };
-        let fits = segment.len() <= room;
-        if fits && batches::are_on(cx) {
-            self.sent = to;
-            ways.batches.submit(cx, ways.hops, &segment, to);
-            return true;
-        }
         let span = Span { owner: me, after: self.sent, to, bytes: segment.len() };
-        let news = if fits {
-            News::small(span, (segment, cx.now))
-        } else if self.is_bulk(cx, to) {
-            News::announced(me, to)
-        } else {
-            News::large(cx, span, Some((segment, cx.now)))
+        let is_bulk = span.bytes > room && self.is_bulk(cx, to);
+        let may_wait = versions::may_wait(cx, &segment);
+        let news = match route::choose(cx, span, Stage::Owner { is_bulk, may_wait }) {
+            Route::Batch => {
+                self.sent = to;
+                ways.batches.submit(cx, ways.hops, &segment, to);
+                return true;
+            }
+            Route::Datagram => News::small(span, (segment, cx.now)),
+            Route::Fragments | Route::Stream => News::large(span, Some((segment, cx.now))),
+            Route::Announcement | Route::Sync => News::announced(me, to),
         };
         let size = news.size();
         let Some(started) = ways.hops.spread(cx, Branch::Root, Arc::new(news)) else {
@@ -219,7 +245,8 @@ impl OwnEntries {
     fn blocked_until(&self, cx: &mut Context, batches: &BatchRumors) -> Option<Time> {
         if batches::are_on(cx) {
             let (until, room) = (batches.flight.blocked_until(cx)?, rumor_room(cx));
-            if cx.members.local().log.missing_bytes(&self.held(), room) >= room {
+            let waiting = cx.members.local().log.missing_bytes(&self.held(), room);
+            if waiting >= room && meters::is_strained(cx) {
                 cx.pace.load.note_demand();
             }
             Some(until)
@@ -244,13 +271,15 @@ impl OwnEntries {
     /// fetch them by sync.
     fn skip_flood(&mut self, cx: &mut Context, ways: &mut Ways<'_>) {
         let log = &cx.members.local().log;
-        if log.missing_bytes(&self.held(), WAITING_BYTES_MAX) < WAITING_BYTES_MAX {
+        let bytes = log.missing_bytes(&self.held(), WAITING_BYTES_MAX);
+        let waiting = Span { owner: cx.me(), after: self.sent, to: log.held().watermark, bytes };
+        if route::choose(cx, waiting, Stage::Delayed) != Route::Sync {
             return;
         }
         self.send_busy(cx, ways);
-        self.sent = cx.members.local().log.held().watermark;
+        self.sent = waiting.to;
         entries::announce(cx, ways.hops, (cx.me(), self.sent), Branch::Root);
-        meters::note_flood(cx);
+        meters::note_flood(cx, Some(self.sent));
     }
 
     /// Sends the busy keys of the last cut ahead, unless rumors have sent them.
@@ -266,7 +295,12 @@ fn is_spreading(cx: &Context) -> bool {
     cx.settings.rumors && cx.members.peer_count() > 0 && cx.is_active()
 }
 
+/// How many other owners have just written, if the cluster may not keep up with them.
+fn contention(cx: &Context) -> u32 {
+    if meters::is_strained(cx) { cx.pace.load.recent_changes(cx.now) } else { 0 }
+}
+
 /// Minimum time between two rumors of this node.
 fn pause(cx: &Context) -> Duration {
-    COALESCE_TIME * cx.pace.load.recent_changes(cx.now).clamp(1, COALESCE_FACTOR_MAX)
+    COALESCE_TIME * contention(cx).clamp(1, COALESCE_FACTOR_MAX)
 }

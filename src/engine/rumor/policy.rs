@@ -20,8 +20,8 @@ pub(super) const RUMOR_BYTES_MAX: usize = 1200;
 /// ages, which grow on the way.
 pub(super) const RUMOR_HEAD_BYTES: usize = 64;
 
-/// Maximum bytes per second that a kind of rumor sends. A fifteenth of 1 Gbit/s leaves the link to
-/// the host. Beyond it, sync is cheaper, because it sends only the latest version of each key.
+/// Bytes per second that a kind of rumor may send without prompt acknowledgements. A fifteenth of
+/// 1 Gbit/s leaves a congested link to the application.
 pub(super) const RATE: f64 = 8e6;
 
 /// Maximum bytes in one burst. Each of the four receivers gets 64 KiB, which fits its socket.

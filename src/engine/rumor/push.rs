@@ -8,7 +8,7 @@ use crate::engine::link::pushes::Push;
 use crate::engine::members::distance::RTT_UNMEASURED;
 use crate::engine::pace::timeouts::Wait;
 use crate::engine::rumor::policy::RUMOR_HEAD_BYTES;
-use crate::engine::sync;
+use crate::engine::sync::{self, SharedEncoding};
 use crate::model::LifeId;
 use crate::wire::frame::{Announcement, FRAGMENTED_MAX, FragmentNack, Frame, kind};
 use crate::wire::packet::VERSION_FRAGMENTS;
@@ -37,26 +37,22 @@ pub(super) struct Span {
     pub bytes: usize,
 }
 
-/// How a member can receive a push.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Transport {
-    Fragments,
-    Stream,
-}
-
 /// The number of copies that the push window and the sockets allow now.
 pub(super) fn affordable(cx: &Context, bytes: usize) -> usize {
     let sockets = if bytes <= SEGMENT_MAX { BURST_MAX / bytes.max(1) } else { STREAMS_MAX };
     sockets.min(cx.pushes.available() / bytes.max(1))
 }
 
-/// The transport to a member. `None`: it gets an announcement, and pulls at its own pace.
-pub(super) fn transport(cx: &Context, peer: LifeId, span: Span) -> Option<Transport> {
-    let member = cx.members.get(peer).filter(|member| member.acknowledges())?;
+/// Whether a member acknowledges its pushes in time.
+pub(super) fn is_keeping_up(cx: &Context, peer: LifeId) -> bool {
     let wait = cx.timeout(peer, Wait::Hop) + cx.pushes.queue_allowance(cx.now);
-    if cx.pushes.is_congested(cx.now, peer, wait) {
-        return None;
-    }
+    cx.members.get(peer).is_some_and(|member| member.acknowledges())
+        && !cx.pushes.is_congested(cx.now, peer, wait)
+}
+
+/// Whether a member can receive these entries in fragments now.
+pub(super) fn accepts_fragments(cx: &Context, peer: LifeId, span: Span) -> bool {
+    let Some(member) = cx.members.get(peer) else { return false };
     // A transfer that is in progress may already have these entries, and a stream goes on to them.
     let flight = member.peer.recent().in_flight.get(&span.owner);
     let is_transferring = flight.is_some_and(|flight| {
@@ -64,10 +60,7 @@ pub(super) fn transport(cx: &Context, peer: LifeId, span: Span) -> Option<Transp
     });
     let in_flight: usize = cx.pushes.to(peer).map(|(_, _, push)| push.bytes).sum();
     let fits = span.bytes <= SEGMENT_MAX && in_flight + span.bytes <= PEER_BYTES_MAX;
-    if fits && !is_transferring && member.claim.versions.1 >= VERSION_FRAGMENTS {
-        return Some(Transport::Fragments);
-    }
-    sync::may_push(cx, peer, (span.owner, span.after), span.bytes).then_some(Transport::Stream)
+    fits && !is_transferring && member.claim.versions.1 >= VERSION_FRAGMENTS
 }
 
 /// Sends the body of a `RUMOR` in fragments. Returns whether it did.
@@ -82,8 +75,14 @@ pub(super) fn send_fragments(cx: &mut Context, to: Target, span: Span, rumor: &[
 }
 
 /// Sends an announcement together with its entries on a stream. Returns whether it did.
-pub(super) fn send_stream(cx: &mut Context, to: Target, span: Span, news: Announcement) -> bool {
-    let is_sent = sync::push(cx, to, span.after, news);
+pub(super) fn send_stream(
+    cx: &mut Context,
+    to: Target,
+    span: Span,
+    news: Announcement,
+    encoding: &SharedEncoding,
+) -> bool {
+    let is_sent = sync::push(cx, to, span.after, news, encoding);
     if is_sent {
         track(cx, to.nonce, span, STREAM_ROUND_TRIPS, None);
     }
@@ -103,7 +102,10 @@ pub(super) fn track(
     }
     let rtt = cx.members.rtt(peer);
     let due = cx.now + rtt.unwrap_or(RTT_UNMEASURED) * round_trips;
-    let push = Push { after, bytes, due, is_timed: rtt.is_some(), is_retried: false, fragments };
+    let is_datagram = round_trips == 1 && fragments.is_none();
+    let tokens = if is_datagram { bytes + RUMOR_HEAD_BYTES } else { 0 };
+    let is_timed = rtt.is_some();
+    let push = Push { after, bytes, tokens, due, is_timed, is_retried: false, fragments };
     cx.pushes.add((peer, owner, to), push);
 }
 

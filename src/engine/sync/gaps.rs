@@ -255,7 +255,7 @@ mod tests {
             let cx = &mut engine.cx;
             (1..count).for_each(|_| gaps.add_announced(cx, PEER, NEWS));
             for owner in (10..100).map(LifeId) {
-                cx.pace.load.note(START, owner, 100, Duration::ZERO, &Tuning::default());
+                cx.pace.load.note(START, owner, 1000, Duration::ZERO, &Tuning::default());
             }
             assert!(cx.pace.expects_batches(START));
             let held = Held { watermark: NEWS.to, above: Vec::new() };

@@ -43,7 +43,7 @@ use exchange::Exchange;
 use gaps::Gaps;
 use holes::Holes;
 use offers::Offers;
-pub(in crate::engine) use push::{cancel_pushes, may_push, push};
+pub(in crate::engine) use push::{SharedEncoding, cancel_pushes, may_push, push};
 use refused::Refusals;
 use requests::Requests;
 pub use send::largest_read;

@@ -1,14 +1,51 @@
 //! Transfers that a rumor starts without a request. They use the same frames, window and failure
 //! handling as requested transfers, so members of every release accept them.
 
+use std::sync::OnceLock;
+
 use crate::engine::context::Context;
-use crate::engine::link::outbox::Target;
-use crate::engine::log::serve::Receiver;
+use crate::engine::link::outbox::{PreparedFrame, Target};
+use crate::engine::log::serve::{Piece, Receiver};
 use crate::engine::members::member::{ESTABLISHED_AFTER, Member};
-use crate::engine::members::peer::Trigger;
+use crate::engine::members::peer::{InFlight, Trigger};
 use crate::engine::sync::send::{STREAM_TIMEOUT, Stream, new_flight};
 use crate::model::{Held, JoinStage, LifeId};
+use crate::time::Time;
+use crate::wire::compress::compress_frame;
 use crate::wire::frame::{Announcement, Frame};
+
+/// The pieces of one rumor, which are encoded and compressed once for all of its receivers.
+#[derive(Debug, Default)]
+pub(in crate::engine) struct SharedEncoding(OnceLock<(Layout, Vec<EncodedPiece>)>);
+
+/// All that can make the pieces of a rumor differ between two receivers.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+struct Layout {
+    now: Time,
+    /// The number and the part of a value after which the pieces start.
+    after: u64,
+    part: (u64, u64),
+    /// Size of a piece in bytes.
+    room: usize,
+}
+
+#[derive(Debug)]
+struct EncodedPiece {
+    piece: Piece,
+    compressed: Option<Vec<u8>>,
+}
+
+/// Encodes the entries of `writer` that follow `flight` and are missing in `held`.
+fn encode(writer: &Member, held: &Held, mut flight: InFlight, layout: Layout) -> Vec<EncodedPiece> {
+    let next = || {
+        let InFlight { after, part, .. } = flight;
+        let receiver = Receiver { held, reset: None, after, part, cuts: true, is_observer: false };
+        let piece = writer.log.piece_for(writer.claim.nonce, receiver, layout.room, layout.now)?;
+        flight.add(&piece, layout.now);
+        Some(EncodedPiece { compressed: compress_frame(piece.kind, &piece.body), piece })
+    };
+    std::iter::from_fn(next).collect()
+}
 
 /// Whether a peer can take `bytes` of an owner's entries after the number `after` on a stream.
 pub(in crate::engine) fn may_push(
@@ -48,24 +85,23 @@ pub(in crate::engine) fn push(
     to: Target,
     after: u64,
     news: Announcement,
+    shared: &SharedEncoding,
 ) -> bool {
     let (now, peer, owner) = (cx.now, to.nonce, news.owner);
     let (Some(receiver), Some(writer)) = (cx.members.get(peer), cx.members.get(owner)) else {
         return false;
     };
-    let mut stream = Stream::to(cx, receiver);
+    let room = Stream::to(cx, receiver).message;
     let open = receiver.peer.recent().in_flight.get(&owner).filter(|flight| flight.until > now);
     let mut flight = open.cloned().unwrap_or_else(|| new_flight(cx, peer, owner, now));
     let held = &Held::all_except(after, news.to);
-    let next = |after, part| {
-        let receiver = Receiver { held, reset: None, after, part, cuts: true, is_observer: false };
-        writer.log.piece_for(owner, receiver, stream.message, now)
-    };
-    let mut pieces = Vec::new();
-    while let Some(piece) = next(flight.after, flight.part) {
-        let sent = flight.add(&piece, now);
+    let layout = Layout { now, after: flight.after.max(after), part: flight.part, room };
+    let encode = || encode(writer, held, flight.clone(), layout);
+    let (shared_layout, shared_pieces) = shared.0.get_or_init(|| (layout, encode()));
+    let pieces = if *shared_layout == layout { shared_pieces } else { &encode() };
+    for encoded in pieces {
+        let sent = flight.add(&encoded.piece, now);
         flight.pieces.push_back(sent);
-        pieces.push(piece);
     }
     let Some(receiver) = cx.members.get_mut(peer).filter(|_| !pieces.is_empty()) else {
         return false;
@@ -78,10 +114,15 @@ pub(in crate::engine) fn push(
     let announcement = Frame::Announcement(Announcement { pushed_after: Some(after), ..news });
     cx.send(to, &announcement);
     cx.send(to, &begin);
-    stream.frames.push((announcement.kind(), announcement.encode()));
     cx.counters.segments_sent += pieces.len() as u64;
-    pieces.into_iter().for_each(|piece| stream.add(cx, piece));
-    stream.flush(cx);
+    let body = &announcement.encode();
+    let mut frames = vec![PreparedFrame { kind: announcement.kind(), body, compressed: None }];
+    for EncodedPiece { piece, compressed } in pieces {
+        let compressed = compressed.as_deref();
+        frames.push(PreparedFrame { kind: piece.kind, body: &piece.body, compressed });
+        cx.send_prepared(to, &frames);
+        frames.clear();
+    }
     cx.outbox.paths.watch.on_sent(now, peer);
     true
 }

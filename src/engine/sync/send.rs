@@ -100,7 +100,7 @@ pub(super) struct Stream {
     /// Size of a message.
     pub message: usize,
     /// Frames gathered for the next message, and their size.
-    pub frames: Vec<(u8, Vec<u8>)>,
+    frames: Vec<(u8, Vec<u8>)>,
     bytes: usize,
 }
 
@@ -117,7 +117,7 @@ impl Stream {
         Stream { to: member.claim.target(), window, message, frames: Vec::new(), bytes: 0 }
     }
 
-    pub(super) fn add(&mut self, cx: &mut Context, piece: Piece) {
+    fn add(&mut self, cx: &mut Context, piece: Piece) {
         self.window = self.window.saturating_sub(piece.body.len());
         self.bytes += piece.body.len();
         self.frames.push((piece.kind, piece.body));
@@ -126,7 +126,7 @@ impl Stream {
         }
     }
 
-    pub(super) fn flush(&mut self, cx: &mut Context) {
+    fn flush(&mut self, cx: &mut Context) {
         if !self.frames.is_empty() {
             cx.send_message(self.to, &self.frames);
             self.frames.clear();

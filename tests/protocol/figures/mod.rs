@@ -12,5 +12,6 @@ mod nearby;
 mod rumor;
 mod saturation;
 mod surges;
+mod sustained;
 mod sync;
 mod zones;

@@ -23,6 +23,14 @@ fn narrow(seed: u64, members: usize, bandwidth: f64) -> World {
     world
 }
 
+/// Like [`narrow`], but each member handles only 2,000 packets a second. Otherwise rumors would
+/// carry every write, because nothing else limits simulated datagrams.
+fn saturable(seed: u64, members: usize, bandwidth: f64) -> World {
+    let mut world = narrow(seed, members, bandwidth);
+    (0..members).for_each(|n| world.slow(n, MS / 2));
+    world
+}
+
 /// Writers in a loop. Each also sets its busy keys to the time, once in a turn.
 struct Loop {
     writers: usize,
@@ -126,7 +134,7 @@ fn recovery(world: &mut World, seed: u64) -> Duration {
 #[test]
 fn busy_key_passes_a_flood_of_others() {
     figures::check(1, |seed, figures| {
-        let mut world = narrow(seed, 3, 800e3);
+        let mut world = saturable(seed, 3, 800e3);
         let load = Loop { writers: 1, sets: 100, keys: 10_000, is_churn: false, busy_keys: 1 };
         figures.below("lag", load.run(&mut world, 2 * SECOND).lag, SECOND / 2);
         recovery(&mut world, seed);
@@ -138,7 +146,7 @@ fn busy_key_passes_a_flood_of_others() {
 #[ignore = "slow"]
 fn busy_keys_of_three_writers_stay_fresh() {
     figures::check(3, |seed, figures| {
-        let mut world = narrow(seed, 5, 4e6);
+        let mut world = saturable(seed, 5, 4e6);
         let load = Loop { writers: 3, sets: 200, keys: 50_000, is_churn: false, busy_keys: 1 };
         figures.below("lag", load.run(&mut world, 3 * SECOND).lag, SECOND / 2);
         recovery(&mut world, seed);
@@ -152,7 +160,7 @@ fn busy_keys_of_three_writers_stay_fresh() {
 fn no_key_starves_among_many_busy_ones() {
     figures::check(3, |seed, figures| {
         for has_streams in [true, false] {
-            let mut world = narrow(seed, 2, 1.6e6);
+            let mut world = saturable(seed, 2, 1.6e6);
             if !has_streams {
                 world.net.latency = Latency::constant(5 * MS);
                 world.nodes[1].tcp_blocked = true;
@@ -172,7 +180,7 @@ fn no_key_starves_among_many_busy_ones() {
 #[ignore = "slow"]
 fn observers_take_turns_and_get_the_keys_of_each_writer() {
     figures::check(3, |seed, figures| {
-        let mut world = narrow(seed, 2, 1.6e6);
+        let mut world = saturable(seed, 2, 1.6e6);
         for n in 0..6 {
             world.start(&format!("o{n}"), &[0], |s| s.observer = true);
         }

@@ -56,6 +56,25 @@ fn version_reaches_all_members_and_adds_no_idle_traffic() {
     compare(10);
 }
 
+/// Single rumors would take two datagrams for each pair of members.
+#[test]
+fn members_that_start_together_share_packets_for_their_versions() {
+    const MEMBERS: usize = 40;
+    for seed in seeds(1) {
+        let [without, with] = [false, true].map(|has_version| {
+            let (mut world, _) = cold_start(seed, MEMBERS, has_version);
+            world.run(3 * SECOND);
+            assert!(world.converged(), "seed {seed}");
+            world.traffic.datagrams
+        });
+        let pairs = (MEMBERS * (MEMBERS - 1)) as u64;
+        assert!(
+            with < without + pairs,
+            "seed {seed}: {with} datagrams, {without} without versions"
+        );
+    }
+}
+
 #[test]
 #[ignore = "slow"]
 fn version_does_not_delay_a_cold_start_of_100_members() {

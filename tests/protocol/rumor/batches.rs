@@ -8,7 +8,7 @@ use cluster_gossip::wire::segment::SegmentHead;
 use gossip_sim::checks;
 use gossip_sim::faults::forge::{Forger, segment};
 use gossip_sim::measure::{self, Load};
-use gossip_sim::run::{MS, SECOND, at_rest, must};
+use gossip_sim::run::{MS, SECOND, at_rest, cluster, converge, must};
 use gossip_sim::world::{Network, World};
 
 pub(crate) fn load(
@@ -23,9 +23,14 @@ pub(crate) fn load(
     load
 }
 
-/// A cluster under load: the world, its collector, and the other members.
+/// A cluster under load: the world, its collector, and the other members. Simulated members never
+/// lack CPU time, so they are tuned to batch without strain, as in a large cluster.
 pub(crate) fn loaded(seed: u64, n: usize) -> (World, usize, Vec<usize>) {
-    let mut world = at_rest(seed, Network::default(), n);
+    let mut world = World::new(seed, Network::default());
+    world.tuning.load_peers = 1;
+    cluster(&mut world, n);
+    converge(&mut world, seed, 60 * SECOND);
+    world.run(5 * SECOND);
     let all = world.members();
     load(&mut world, seed, &all, 50, 200 * MS);
     let (collectors, others): (Vec<_>, _) =

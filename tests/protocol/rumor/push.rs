@@ -152,6 +152,25 @@ fn large_values_and_values_for_older_members_are_pushed_on_streams() {
 }
 
 #[test]
+fn compressible_values_are_pushed_compressed_to_every_member() {
+    for seed in seeds(2) {
+        let mut world = cluster(seed, (8, 0), 10 * MS);
+        // The second value needs two pieces.
+        for repeats in [100, 400] {
+            let key = format!("k{repeats}");
+            let value = noise(0, 1000).repeat(repeats);
+            let before = world.traffic.bytes();
+            world.set(0, &key, &value, None);
+            world.run(18 * MS);
+            assert!((1..8).all(|node| has(&world, node, "m0", &key)), "seed {seed}: {key}");
+            assert!(world.traffic.bytes() - before < value.len() as u64 / 2, "seed {seed}: {key}");
+            world.run(SECOND);
+            assert!(world.converged(), "seed {seed}: {key}");
+        }
+    }
+}
+
+#[test]
 fn loss_costs_only_the_lost_fragments() {
     for seed in seeds(2) {
         for (writers, size, loss) in [(1, 16_000, 0.05), (8, 4000, 0.01)] {

@@ -12,6 +12,7 @@ const WITHIN: Duration = Duration::from_millis(250);
 fn with_rare_gossip(seed: u64, members: usize) -> World {
     let mut world = World::new(seed, Network::default());
     world.base.gossip_interval = 10 * SECOND;
+    world.tuning.load_peers = 1; // Batches without strain, as in a large cluster.
     cluster(&mut world, members);
     converge(&mut world, seed, 60 * SECOND);
     world.run(10 * SECOND);

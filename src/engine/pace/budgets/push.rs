@@ -23,7 +23,7 @@ const WINDOW_MIN: usize = 16 << 10;
 const SAMPLES: usize = 9;
 
 /// Factor by which a queue may have grown since it delayed the last acknowledgements.
-const QUEUE_GROWTH: u32 = 3;
+pub(in crate::engine) const QUEUE_GROWTH: u32 = 3;
 
 /// Estimates the window from the delays of acknowledgements.
 #[derive(Debug)]

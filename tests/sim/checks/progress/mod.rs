@@ -6,15 +6,12 @@
 
 pub mod elections;
 pub mod joining;
-pub mod known;
 pub mod latency;
 pub mod messages;
 pub mod requests;
 
 use std::collections::BTreeMap;
 use std::fmt;
-
-pub use known::KnownFailure;
 
 /// The progress checks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -83,11 +80,9 @@ pub trait Case: fmt::Debug {
 /// Counts the verdicts of one run, or of many.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Tally {
-    /// All cases, including the excused cases and the known failures.
+    /// All cases, including the excused cases.
     pub cases: BTreeMap<Check, u64>,
     pub excused: BTreeMap<Excuse, u64>,
-    /// Number of runs that have met each known failure.
-    pub known: BTreeMap<KnownFailure, u64>,
 }
 
 impl Tally {
@@ -96,16 +91,15 @@ impl Tally {
         *self.cases.entry(check).or_default() += count;
     }
 
-    /// Counts the final verdict on a case. Fails for a violation that is not a known failure.
-    pub fn record<C: known::Classify>(&mut self, case: &C) -> Result<(), String> {
+    /// Counts the final verdict on a case. Fails for a violation.
+    pub fn record<C: Case>(&mut self, case: &C) -> Result<(), String> {
         *self.cases.entry(C::CHECK).or_default() += 1;
         match case.verdict() {
             Verdict::Held => {}
             Verdict::Excused(excuse) => *self.excused.entry(excuse).or_default() += 1,
             Verdict::Violated(why) => {
                 let name = format!("{:?}", C::CHECK).to_lowercase();
-                let unknown = || format!("progress of {name}: {why}: {case:?}");
-                self.known.insert(case.known_failure().ok_or_else(unknown)?, 1);
+                return Err(format!("progress of {name}: {why}: {case:?}"));
             }
         }
         Ok(())
@@ -121,7 +115,6 @@ impl Tally {
         for tally in tallies {
             add(&mut sum.cases, &tally.cases);
             add(&mut sum.excused, &tally.excused);
-            add(&mut sum.known, &tally.known);
         }
         sum
     }
@@ -140,9 +133,6 @@ impl fmt::Display for Tally {
             let percent = 100.0 * self.share(*excuse);
             write!(f, "\nprogress: excused: {excuse:?} in {count} cases ({percent:.1}%)")?;
         }
-        for (failure, runs) in &self.known {
-            write!(f, "\nprogress: known failure: {failure:?} in {runs} runs")?;
-        }
         Ok(())
     }
 }
@@ -153,7 +143,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn tally_counts_excuses_and_fails_for_an_unknown_violation() {
+    fn tally_counts_excuses_and_fails_for_a_violation() {
         let joiner =
             |is_synced, has_synced_contact| Joiner { node: 0, is_synced, has_synced_contact };
         let mut tally = Tally::default();

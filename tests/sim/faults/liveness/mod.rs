@@ -25,7 +25,6 @@ use super::workloads::POLL_INTERVAL;
 use crate::checks;
 use crate::checks::membership::Bounds;
 use crate::checks::progress::joining::Joiner;
-use crate::checks::progress::known::Classify;
 use crate::checks::progress::requests::Call;
 use crate::checks::progress::{Case, Check};
 use crate::run::SECOND;
@@ -108,7 +107,7 @@ impl Run<'_> {
 
     /// Waits until none of the cases that `observe` returns is violated, or until the deadline.
     /// Records their verdicts, and returns them.
-    fn require<C: Classify>(
+    fn require<C: Case>(
         &mut self,
         deadline: Time,
         mut observe: impl FnMut(&mut Self) -> Vec<C>,
@@ -123,7 +122,7 @@ impl Run<'_> {
         }
     }
 
-    fn record(&mut self, case: &impl Classify) -> Result<(), String> {
+    fn record(&mut self, case: &impl Case) -> Result<(), String> {
         if case.is_violated() {
             self.world.log(format_args!("liveness: {:?}: {case:?}", case.verdict()));
         }
