@@ -120,6 +120,7 @@ bench-servers: ## Compares with Redis and NATS, with one process for each member
 	$(if $(ROWS)$(OPTIONS),,benches/servers/ordered_channels.py)
 	$(if $(ROWS)$(OPTIONS),,benches/servers/socketio_adapters.py)
 	$(if $(ROWS)$(OPTIONS),,benches/servers/network.py)
+	$(if $(ROWS)$(OPTIONS),,benches/servers/loads.py)
 	$(if $(ROWS)$(OPTIONS),,benches/servers/messages.py)
 
 bench-incidents: ## Puts Redis, NATS, etcd and this library through outages, pauses and restarts (ROWS=outage-3: only these; OPTIONS=--help).

@@ -18,6 +18,7 @@ ROOT = Path(__file__).resolve().parents[2]
 BENCH = ROOT / "benches" / "servers"
 sys.path.append(str(BENCH))
 
+import loads
 import measures
 from clusters import Cluster, Failure
 from systems import PEERS
@@ -168,3 +169,20 @@ def test_skipped_value_counts_only_if_a_later_one_replaces_it(monkeypatch):
         measures.arrival_times(Fake(0, 2), range(3), conflates=False)
     with pytest.raises(Failure, match="has not got the last"):
         measures.arrival_times(Fake(0, 1), range(3), conflates=True)
+
+
+def test_loads_report_latency_and_cpu_time_for_each_system():
+    command = [sys.executable, BENCH / "loads.py", "3,2,100,50", "--seconds", "1"]
+    done = subprocess.run(command, capture_output=True, text=True, check=False)
+    assert done.returncode == 0, done.stderr
+    rows = [line.strip("| ").split(" | ") for line in done.stdout.splitlines()[2:]]
+    assert [row[1] for row in rows] == STORES
+    assert all(float(cell.replace(",", "")) > 0 for row in rows for cell in row[2:])
+
+
+def test_load_accepts_a_missing_value_only_if_its_key_was_overwritten(monkeypatch):
+    monkeypatch.setattr(loads, "PATIENCE_S", 0.01)
+    monkeypatch.setattr(loads, "KEYS", 2)
+    assert loads.receive(Fake(1, 2), [range(3)]) == {0: 102, 1: 101, 2: 102}
+    with pytest.raises(Failure, match="missing the latest value of 1 keys"):
+        loads.receive(Fake(0, 2), [range(3)])

@@ -85,4 +85,6 @@ func (g *gossip) appendLater(value []byte) {
 	g.awaited = position
 }
 
+func (g *gossip) submit() {}
+
 func (g *gossip) flush() {}

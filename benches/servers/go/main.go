@@ -40,6 +40,8 @@ type store interface {
 	// setLater and appendLater may hold a value back until flush.
 	setLater(key string, value []byte)
 	appendLater(value []byte)
+	// submit sends the values that are held back. flush also waits for the server.
+	submit()
 	flush()
 }
 
@@ -58,6 +60,7 @@ func must[T any](result T, err error) T {
 func now() int64 { return time.Now().UnixNano() }
 
 type member struct {
+	id     string
 	system system
 	size   int
 	random *rand.ChaCha8
@@ -128,6 +131,8 @@ func (m *member) answer(command string, arguments []string) []int64 {
 		m.system.listen(m.handle)
 	case "write":
 		return m.write(number(0), number(1), time.Duration(number(2))*time.Microsecond)
+	case "steady":
+		return m.steady(number(0), number(1), time.Duration(number(2)))
 	case "keys", "appends":
 		return []int64{m.burst(command == "appends", number(0))}
 	case "serve":
@@ -178,6 +183,7 @@ func main() {
 	log.SetFlags(0)
 	log.SetPrefix(os.Args[2] + ": ")
 	m := &member{
+		id:     os.Args[2],
 		system: open(os.Args[1], os.Args[2], os.Args[4]),
 		size:   must(strconv.Atoi(os.Args[3])),
 		random: rand.NewChaCha8([32]byte{}),

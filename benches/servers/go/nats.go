@@ -66,6 +66,9 @@ func (n *natsClient) setLater(key string, value []byte) {
 
 func (n *natsClient) appendLater(value []byte) { check(n.connection.Publish(streamKey, value)) }
 
+// The client sends asynchronous publishes by itself.
+func (n *natsClient) submit() {}
+
 func (n *natsClient) flush() {
 	check(n.connection.FlushTimeout(time.Minute))
 	<-n.jetStream.PublishAsyncComplete()

@@ -64,4 +64,6 @@ func (r *redisClient) publish(channel string, value []byte) {
 	}
 }
 
+func (r *redisClient) submit() { r.flush() }
+
 func (r *redisClient) flush() { must(r.pipeline.Exec(context.Background())) }
