@@ -10,6 +10,7 @@
 //! A node of an older release exits without delegating, and ignores delegations. Every node of the
 //! model can do both, so the safety check includes all mixed-version clusters.
 
+use std::slice;
 use std::time::Duration;
 
 use stateright::{Model, Property};
@@ -17,7 +18,7 @@ use stateright::{Model, Property};
 use crate::granter::Request;
 use crate::machine::{Machine, Quorum, Response, State, usable};
 use crate::model::{Delegation, LifeId, Voters, VotersVersion};
-use crate::quorum::Evidence;
+use crate::quorum::{Evidence, is_sponsored};
 use crate::registry::Listing;
 use crate::time::Time;
 use crate::wire::frame::LeaseVerdict;
@@ -46,7 +47,7 @@ pub struct Scenario {
     pub voters: usize,
     /// The voter sets that a leader can change to, if it is their first member.
     pub targets: &'static [&'static [u64]],
-    /// The nodes that can leave with a delegation.
+    /// The nodes that can leave with a delegation, or be dropped.
     pub leavers: &'static [usize],
     /// Each node's lease, in seconds.
     pub leases: [u64; 4],
@@ -56,6 +57,8 @@ pub struct Scenario {
     pub has_wall_clock: bool,
     /// Whether terms must increase. After the exit of most voters, only a wall clock ensures that.
     pub checks_terms: bool,
+    /// The actions that lead to the initial state. They count against the budget.
+    pub prelude: &'static [Action],
     pub budget: Budget,
 }
 
@@ -73,11 +76,11 @@ pub struct Node {
     pub machine: Machine,
     /// Its delegation, which can reach any node at any time after its exit.
     pub farewell: Option<Message>,
-    listing: Listing,
+    pub listing: Listing,
     /// The last round that it has released.
     released: Option<u64>,
-    /// When it exited. Its work may outlive it until the lease ends.
-    exited: Option<Time>,
+    /// If it has exited: until when the others wait for its lease, because its work may go on.
+    pub exited: Option<Time>,
     /// Until when its application relies on a lease.
     works_until: Time,
     has_had_voters: bool,
@@ -118,7 +121,8 @@ pub enum Action {
     /// The first node's delegation reaches the second.
     Inform(usize, usize),
     Drop(usize),
-    Relist(usize),
+    /// The node is listed again, and reaches only the second node, or else all nodes.
+    Relist(usize, Option<usize>),
     /// The first node sends the second its open request, or else its last release.
     Send(usize, usize, Fate),
     DeliverDelayed(usize),
@@ -146,6 +150,15 @@ impl Node {
         }
     }
 
+    /// Forgets what nobody can observe any more, which merges many states.
+    fn exit(&mut self, now: Time, lease: Duration) {
+        // A process that exits as a follower retires, and nobody waits for it.
+        let is_follower = *self.machine.state() == State::Follower;
+        self.exited = Some(if is_follower { Time::default() } else { now + lease });
+        self.machine = Machine::new(LifeId::default(), 0);
+        self.released = None;
+    }
+
     pub fn outgoing(&self) -> Option<Message> {
         let voters = self.machine.voters().clone();
         match self.machine.round().filter(|round| !self.machine.is_stale(&round.request)) {
@@ -162,7 +175,9 @@ impl Node {
                 machine.adopt(&voters);
                 let response = machine.on_request(now, request);
                 // Answering a queued request later is the same as receiving a delayed one.
-                machine.granter.take_due(Time::NEVER);
+                if machine.granter.holder() != Some(request.from) {
+                    machine.granter.on_release(now, request.from, request.round);
+                }
                 return Some(match response? {
                     Response::StaleVoters => Message::Voters(machine.voters().clone()),
                     Response::Verdict(verdict) => {
@@ -193,12 +208,12 @@ impl Cluster {
         (0..self.nodes.len()).filter(|n| self.nodes[*n].is_active(self.now)).collect()
     }
 
-    fn leave(&mut self, n: usize, delegates: Vec<LifeId>) -> Option<()> {
+    fn leave(&mut self, n: usize, lease: Duration, delegates: Vec<LifeId>) -> Option<()> {
         let node = &mut self.nodes[n];
         node.withdraw(self.now);
         let delegation = node.machine.delegate(self.now, delegates);
         node.farewell = Some(Message::Delegation(delegation, node.machine.voters().clone()));
-        node.exited = Some(self.now);
+        node.exit(self.now, lease);
         spend(&mut self.budget.leaves)
     }
 
@@ -248,10 +263,7 @@ impl Scenario {
                 evidence.terminated.insert(life(n));
                 continue;
             }
-            // A process that exits as a follower retires, and nobody waits for it.
-            let may_hold_lease = other.exited.is_none_or(|exited| {
-                *other.machine.state() != State::Follower && cluster.now < exited + self.lease(n)
-            });
+            let may_hold_lease = other.exited.is_none_or(|lease_end| cluster.now < lease_end);
             evidence.terminated.extend(other.exited.map(|_| life(n)));
             evidence.participants.extend((may_hold_lease && !is_isolated).then_some(life(n)));
         }
@@ -287,6 +299,21 @@ impl Scenario {
         }
     }
 
+    /// Lists a dropped node again, if the replies of the nodes that it reaches let it resume.
+    /// Without `only`, it reaches all of them.
+    pub fn relist(&self, cluster: &mut Cluster, n: usize, only: Option<&[usize]>) -> Option<()> {
+        let Cluster { now, nodes, .. } = cluster;
+        let mut reached = only.map_or_else(|| (0..self.nodes).collect(), <[usize]>::to_vec);
+        reached.retain(|other| nodes[*other].exited.is_none());
+        let known: Vec<_> = reached.iter().map(|at| nodes[*at].machine.voters().clone()).collect();
+        reached.retain(|other| nodes[*other].listing.is_sponsor(*now, &nodes[*other].machine));
+        let sponsors = reached.into_iter().map(life).collect();
+        let lease = (0..self.nodes).map(|node| self.lease(node)).max()?;
+        let listing = Listing::relisted(*now, lease, &mut nodes[n].machine, &known);
+        let may_resume = only.is_none() || is_sponsored(nodes[n].machine.voters(), &sponsors);
+        may_resume.then(|| nodes[n].listing = listing)
+    }
+
     fn apply(&self, cluster: &mut Cluster, action: Action) -> Option<()> {
         let Cluster { now, nodes, budget, .. } = cluster;
         match action {
@@ -315,12 +342,14 @@ impl Scenario {
                 spend(&mut budget.releases)
             }
             Action::Exit(n) => {
-                nodes[n].exited = Some(*now);
+                nodes[n].exit(*now, self.lease(n));
                 spend(&mut budget.exits)
             }
-            Action::Leave(n, first, second) => {
-                cluster.leave(n, [first].into_iter().chain(second).map(life).collect())
-            }
+            Action::Leave(n, first, second) => cluster.leave(
+                n,
+                self.lease(n),
+                [first].into_iter().chain(second).map(life).collect(),
+            ),
             Action::Inform(from, to) => {
                 let message = nodes[from].farewell.clone()?;
                 cluster.send(from, to, message, Fate::Delivered)
@@ -330,13 +359,7 @@ impl Scenario {
                 nodes[n].listing = Listing::dropped(*now, self.lease(n));
                 spend(&mut budget.drops)
             }
-            Action::Relist(n) => {
-                let running = nodes.iter().filter(|node| node.exited.is_none());
-                let known: Vec<_> = running.map(|node| node.machine.voters().clone()).collect();
-                let lease = (0..self.nodes).map(|node| self.lease(node)).max()?;
-                nodes[n].listing = Listing::relisted(*now, lease, &mut nodes[n].machine, &known);
-                Some(())
-            }
+            Action::Relist(n, only) => self.relist(cluster, n, only.as_ref().map(slice::from_ref)),
             Action::Send(from, to, fate) => {
                 let message = nodes[from].outgoing()?;
                 cluster.send(from, to, message, fate)
@@ -377,7 +400,7 @@ impl Model for Scenario {
                 has_had_voters,
             }
         };
-        vec![Cluster {
+        let start = Cluster {
             now: Time::default(),
             nodes: (0..self.nodes).map(node).collect(),
             delayed: Vec::new(),
@@ -386,7 +409,9 @@ impl Model for Scenario {
             last_term: 0,
             has_reused_term: false,
             budget: self.budget,
-        }]
+        };
+        let apply = |cluster, action: &Action| self.next_state(&cluster, *action);
+        vec![self.prelude.iter().try_fold(start, apply).expect("the prelude is possible")]
     }
 
     fn actions(&self, cluster: &Cluster, actions: &mut Vec<Action>) {
@@ -401,15 +426,16 @@ impl Model for Scenario {
                 (0..self.candidates).for_each(|to| offer(1, Action::Inform(n, to)));
             }
             if matches!(node.listing, Listing::Dropped { .. }) {
-                offer(1, Action::Relist(n));
+                let others = (0..self.nodes).filter(|other| *other != n).map(Some);
+                others.chain([None]).for_each(|only| offer(1, Action::Relist(n, only)));
             }
             if !node.is_active(cluster.now) {
                 continue;
             }
             if self.leavers.contains(&n) {
                 cluster.leaves_of(n).into_iter().for_each(|action| offer(1, action));
+                offer(budget.drops, Action::Drop(n));
             }
-            offer(budget.drops, Action::Drop(n));
             offer(budget.exits, Action::Exit(n));
             offer(budget.releases, Action::Release(n));
             if matches!(node.machine.state(), State::Leading { .. }) {

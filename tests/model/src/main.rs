@@ -41,6 +41,8 @@ mod wire {
 
 use std::process::ExitCode;
 
+use cluster::Action::{Campaign, Reconfigure, Send};
+use cluster::Fate::Delivered;
 use cluster::{Budget, Scenario};
 use stateright::{Checker, Expectation, HasDiscoveries, Model};
 
@@ -56,6 +58,7 @@ fn three(budget: Budget) -> Scenario {
         tick: 2,
         has_wall_clock: false,
         checks_terms: false,
+        prelude: &[],
         budget,
     }
 }
@@ -89,6 +92,7 @@ fn departures() -> Vec<(&'static str, Scenario)> {
                 nodes: 4,
                 voters: 4,
                 leavers: &[2, 3],
+                prelude: &[Campaign(0)],
                 ..three(Budget { leaves: 2, ..base })
             },
         ),
@@ -105,6 +109,31 @@ fn departures() -> Vec<(&'static str, Scenario)> {
             },
         ),
         ("registry-and-exit", three(Budget { drops: 1, exits: 1, changes: 1, ticks: 2, ..base })),
+    ]
+}
+
+/// Dropped voters that are listed again, but reach only one other node.
+fn returns() -> Vec<(&'static str, Scenario)> {
+    let base = Budget { campaigns: 4, ticks: 2, ..Budget::default() };
+    let common = |budget| Scenario { targets: &[&[1]], has_wall_clock: true, ..three(budget) };
+    vec![
+        (
+            "sponsor",
+            Scenario {
+                leavers: &[0, 2],
+                prelude: &[Campaign(0), Send(0, 2, Delivered), Send(0, 2, Delivered)],
+                ..common(Budget { drops: 2, changes: 1, ..base })
+            },
+        ),
+        (
+            "sponsor-after-change",
+            Scenario {
+                voters: 2,
+                leavers: &[0],
+                prelude: &[Campaign(0), Reconfigure(0, &[0, 2])],
+                ..common(Budget { drops: 1, changes: 2, renewals: 1, ..base })
+            },
+        ),
     ]
 }
 
@@ -163,6 +192,7 @@ fn main() -> ExitCode {
     let names: Vec<String> = std::env::args().skip(1).collect();
     let mut chosen = scenarios();
     chosen.extend(departures());
+    chosen.extend(returns());
     chosen.retain(|(name, _)| names.is_empty() || names.iter().any(|wanted| wanted == name));
     assert!(chosen.len() >= names.len(), "{names:?} contains an unknown scenario");
     for (name, scenario) in chosen {

@@ -28,7 +28,7 @@ impl Listing {
         Listing::Dropped { terminated_at: now + lease }
     }
 
-    /// `configurations` are those of the running nodes.
+    /// `configurations` are those of the nodes that it reaches.
     pub fn relisted(
         now: Time,
         lease: Duration,
@@ -48,6 +48,11 @@ impl Listing {
             Listing::Dropped { .. } => true,
             Listing::Relisted { fenced_until } => now < fenced_until,
         }
+    }
+
+    /// Whether the node's reply lets a node that was dropped resume.
+    pub fn is_sponsor(self, now: Time, machine: &Machine) -> bool {
+        machine.is_serving() && !self.is_fenced(now)
     }
 
     pub fn is_terminated(self, now: Time) -> bool {
