@@ -139,6 +139,7 @@ def suites(everything: bool) -> list[Step]:
         Step("c-valgrind", "tests/c/run.sh valgrind", "build-valgrind", closing_line),
         Step("c-asan", "tests/c/run.sh asan", "build-asan", closing_line),
         python("netns", "-rfEsP tests/deployments/test_netns.py", "build-hosts build-rust", "labs"),
+        python("firewalls", "tests/deployments/test_firewalls.py", "build", "labs"),
         python("actors", "-rfEsP tests/deployments/test_actors.py", "setup build build-go", "labs"),
         python(
             "kubernetes", "-rfEsP tests/deployments/test_kubernetes.py", "setup build-cli", "labs"

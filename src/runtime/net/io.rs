@@ -25,7 +25,7 @@ use crate::runtime::net::stats::Stats;
 use crate::runtime::net::stream::{Greeted, Uploads, greet, reach};
 use crate::runtime::net::tasks::Tasks;
 use crate::runtime::net::udp::Udp;
-use crate::runtime::net::{other_port, port_label};
+use crate::runtime::net::{other_port, port_label, refusal};
 use crate::wire::packet;
 
 /// Time for which a process that has accepted a connection may show that it is another one: as long
@@ -59,6 +59,8 @@ pub(crate) struct Net {
     /// What the state file should hold.
     pub remembered: watch::Sender<Option<Remembered>>,
     pub sidecar: Arc<Sidecar>,
+    /// Whether a connection that a firewall rejects is reported as silent instead of refused.
+    pub verifies_refusals: bool,
     /// Results that were known at once. The engine gets them after the drain.
     pub pending: Vec<Input>,
 }
@@ -206,13 +208,24 @@ impl Io for Net {
         };
         self.stats.tcp_probes.one();
         let (inbox, sidecar) = (self.inbox.clone(), self.sidecar.clone());
+        let verifies_refusals = self.verifies_refusals;
         self.tasks.spawn(async move {
             // An error means that the node has ended.
             let report = async |input| _ = inbox.send(input).await;
             let connected = |reached| Input::Connected { to, reached };
             let connection = match reach(address, timeout).await {
                 Ok(connection) => connection,
-                Err(failure) => return report(not_connected(to, failure)).await,
+                Err(failure) => {
+                    let is_rejected = verifies_refusals
+                        && failure.1.kind() == io::ErrorKind::ConnectionRefused
+                        && !Box::pin(refusal::is_port_closed(address, timeout)).await;
+                    let input = if is_rejected {
+                        connected(Reached::Silent)
+                    } else {
+                        not_connected(to, failure)
+                    };
+                    return report(input).await;
+                }
             };
             // Before the greeting, at which a proxy may drop its end of the connection.
             let mut search = pin!(sidecar.has_accepted(connection.local(), address));

@@ -181,8 +181,20 @@ fn network(
     let uploads = Uploads::new(StreamLimits::default(), map, stats.clone(), inbox.clone());
     let (beacons, remembered, pending) = (None, watch::Sender::default(), Vec::new());
     let sidecar = Arc::default();
-    let net =
-        Net { udp, uploads, tasks, inbox, stats, finder, sidecar, beacons, remembered, pending };
+    let verifies_refusals = settings.has_registry();
+    let net = Net {
+        udp,
+        uploads,
+        tasks,
+        inbox,
+        stats,
+        finder,
+        sidecar,
+        beacons,
+        remembered,
+        verifies_refusals,
+        pending,
+    };
     Ok((net, listener, incoming))
 }
 
