@@ -64,7 +64,15 @@ namespace ClusterGossip.Tests
         }
 
         [Slow]
-        public Task QuickRestartsStopNoHealthyMember() => Restart(200, graceful: false);
+        public async Task QuickRestartsStopNoHealthyMember()
+        {
+            // The test double stalls a newcomer for 10 ms per blocked member, under the list's
+            // lock. For 200 restarts of a single cluster, the stalls alone would take 200 s.
+            for (int cluster = 0; cluster < 4; cluster++)
+            {
+                await Restart(50, graceful: false);
+            }
+        }
 
         [Slow]
         public Task RollingRestartsStopNoHealthyMember() => Restart(20 * 3, graceful: true);
