@@ -284,7 +284,13 @@ fn acknowledge(recent: &mut PeerRecent, now: Time, row: &DigestRow) -> bool {
     if flight.large.len() < large {
         recent.large_lost = LargeLost::default();
     }
-    if is_complete || is_void {
+    // A peer with too many gaps cannot record a piece above another gap, so it never acknowledges
+    // it. Waiting for that piece would block the transfer that fills the gaps.
+    let is_unrecordable = row.held.is_full()
+        && flight.pieces.front().is_some_and(|piece| {
+            piece.reset_floor == 0 && piece.first > row.held.end().saturating_add(1)
+        });
+    if is_complete || is_void || is_unrecordable {
         recent.in_flight.remove(&row.nonce);
     } else if sent.is_some() {
         flight.until = now + STREAM_TIMEOUT;
