@@ -6,6 +6,7 @@ use crate::engine::context::Context;
 use crate::engine::effects::Effect;
 use crate::engine::membership::changes;
 use crate::engine::membership::{pieces, update};
+use crate::engine::pace::timeouts::Wait;
 use crate::engine::timers::Timer;
 use crate::error::Result;
 use crate::model::keys::RESERVED_PREFIX;
@@ -74,7 +75,7 @@ pub(in crate::engine) fn drain(cx: &mut Context) {
 fn drain_piece(cx: &mut Context) {
     let store = cx.store.clone();
     if !store.is_draining() {
-        let is_drained = cx.pace.flood.backlog_end().is_some_and(|end| is_held_by_peer(cx, end));
+        let is_drained = review_backlog(cx);
         let writes = store.last_seq().saturating_sub(cx.members.local().log.held().watermark);
         cx.pace.flood.on_cut(cx.now, store.written_bytes(), writes, is_drained);
         cx.timers.set(Timer::Cut, cx.pace.flood.next_cut().unwrap_or(Time::NEVER));
@@ -96,9 +97,17 @@ fn drain_piece(cx: &mut Context) {
     }
 }
 
-/// Whether some member has acknowledged all of this node's entries up to `seq`.
-fn is_held_by_peer(cx: &Context, seq: u64) -> bool {
-    cx.members.others().any(|(_, member)| member.peer.offset(cx.me(), cx.me()) >= Some(seq))
+/// Returns whether some member has caught up with a write backlog. If not, updates what it needs.
+fn review_backlog(cx: &mut Context) -> bool {
+    let Some(end) = cx.pace.flood.backlog_end() else { return false };
+    let me = cx.me();
+    let is_drained = !cx.pace.flood.is_backing_off(cx.now)
+        && cx.members.others().any(|(_, member)| member.peer.offset(me, me) >= Some(end));
+    if !is_drained {
+        let timeout = cx.timeout(me, Wait::Request);
+        cx.pace.flood.extend_backlog(cx.now, cx.store.last_seq(), timeout);
+    }
+    is_drained
 }
 
 /// Sends this node's new numbers to others.

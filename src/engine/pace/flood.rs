@@ -5,8 +5,8 @@
 //! number of keys, and not the number of writes. Sync carries the entries, which takes a while if
 //! they are many; the keys that are written most often are sent ahead of them.
 //!
-//! Once a member has received the entries that started the flood, the interval halves with each cut
-//! until rumors take over. If the flood returns immediately, the next attempt backs off.
+//! Once a member has caught up, the interval halves with each cut until rumors take over.
+//! If the flood returns immediately, the next attempt backs off.
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
@@ -36,7 +36,7 @@ const RELAPSE_TIME: Duration = CUT_INTERVAL_MAX.saturating_mul(2);
 const BACKOFF_MAX: Duration = Duration::from_secs(2);
 
 /// Overwritten or deleted writes per second from which cuts continue without congestion. Only a
-/// tight loop reaches it, and rumors would turn its writes into work and tombstones at every member.
+/// tight loop reaches it, and rumors would turn its writes into work and tombstones everywhere.
 const TIGHT_LOOP_RATE: f64 = 50e3;
 
 /// Maximum number of keys of a cut that are sent ahead. Each needs a segment of its own, so more of
@@ -56,7 +56,7 @@ pub(in crate::engine) struct Flood {
     retry_at: Time,
     /// Until this time, a new flood is a relapse.
     relapse_until: Time,
-    /// The last sequence number that was left to sync when the flood began. `None` without rumors.
+    /// See [`Flood::backlog_end`]. `None` without rumors.
     backlog_end: Option<u64>,
     /// No cut at all is due, so that members catch up for a proof of delivery.
     is_held: bool,
@@ -90,6 +90,21 @@ impl Flood {
     /// The sequence number up to which a member must hold all entries for the flood to end.
     pub(in crate::engine) fn backlog_end(&self) -> Option<u64> {
         self.next_cut.and(self.backlog_end)
+    }
+
+    /// Moves [`Flood::backlog_end`] to the latest write, `seq`, during the backoff, or if members
+    /// take too long to reach it. A member that is a second behind reaches every number eventually,
+    /// but has not caught up. `timeout`: time that a transfer needs without any queue.
+    pub(in crate::engine) fn extend_backlog(&mut self, now: Time, seq: u64, timeout: Duration) {
+        if self.is_backing_off(now) || now >= self.retry_at + CUT_INTERVAL_MAX + timeout {
+            self.backlog_end = Some(seq);
+            self.retry_at = self.retry_at.max(now);
+        }
+    }
+
+    /// Whether it is too early for another attempt to recover.
+    pub(in crate::engine) fn is_backing_off(&self, now: Time) -> bool {
+        now < self.retry_at
     }
 
     fn plan_cut(&mut self, now: Time, interval: Duration, written: u64) {
@@ -136,7 +151,7 @@ impl Flood {
         if self.next_cut.take_if(|at| *at <= now).is_none() {
             return;
         }
-        if is_drained && now >= self.retry_at && !is_tight_loop {
+        if is_drained && !is_tight_loop {
             // Rumors that directly followed a large cut would queue behind it, and relapse.
             if self.interval > CUT_INTERVAL_MIN {
                 self.plan_cut(now, self.interval / 2, written);
