@@ -24,7 +24,6 @@ type Node struct {
 	closing atomic.Bool
 	leaving atomic.Bool
 	loops   *loops
-	queues  *requestQueues
 	cleanup runtime.Cleanup
 }
 
