@@ -73,5 +73,8 @@ fn unreachable_cluster_is_a_metric_before_the_first_connection() {
     let (_nodes, seed) = cluster(&Config::new().cluster("cli-unreachable"));
     let (_server, address) =
         start(&["-a", &seed, "-c", "other", "serve", "--retry", "--listen=127.0.0.1:0"]);
-    assert!(http(&address, "localhost", "/metrics").1.contains("kind=\"disconnected\""));
+    assert_eq!(http(&address, "localhost", "/metrics").0, 503);
+    let (status, text) = http(&address, "localhost", "/metrics?always=true");
+    assert_eq!(status, 200);
+    assert!(text.contains("kind=\"disconnected\""));
 }

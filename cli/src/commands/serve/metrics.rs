@@ -2,7 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use axum::extract::State;
+use axum::extract::{Query, State};
+use axum::http::StatusCode;
 use axum::response::Response;
 
 use super::connection::Connection;
@@ -13,10 +14,15 @@ use crate::health::{Finding, Severity};
 /// Maximum number of series per kind and level, so that a mass failure does not flood Prometheus.
 const SERIES_MAX: usize = 32;
 
-/// Also responds before the first connection, because an unreachable cluster is a finding.
-pub async fn scrape(State(connection): State<Connection>) -> Answer<Response> {
+/// Before the first connection the status is 503, which alerts on `up == 0` rely on. Prometheus
+/// discards such a response, so `?always=true` returns the finding with the status 200.
+pub async fn scrape(
+    State(connection): State<Connection>,
+    Query(query): Query<BTreeMap<String, String>>,
+) -> Answer<Response> {
     let mut text = String::new();
-    if let Some(site) = connection.site() {
+    let site = connection.site();
+    if let Some(site) = &site {
         text += &site.node.metrics()?.to_string();
         let services = site.services();
         let alive = services.iter().map(|(name, each)| (label("service", name), each.alive));
@@ -25,7 +31,11 @@ pub async fn scrape(State(connection): State<Connection>) -> Answer<Response> {
         text += &gauge("service_members_expected", "Members that a service should have", expected);
     }
     text += &of_findings(&connection.health()?.1);
-    Ok(metrics_response(&text))
+    let mut response = metrics_response(&text);
+    if site.is_none() && query.get("always").is_none_or(|value| value != "true") {
+        *response.status_mut() = StatusCode::SERVICE_UNAVAILABLE;
+    }
+    Ok(response)
 }
 
 /// The severity's label is `level`, because alert rules set `severity`.
