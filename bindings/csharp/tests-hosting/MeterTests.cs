@@ -43,6 +43,10 @@ namespace ClusterGossip.Tests
                 Directory.GetFiles(Path.Combine(Root, "docs/prometheus")).Select(File.ReadAllText));
             string[] used = Regex.Matches(queries, Prefix + @"\w+").Select(m => m.Value).ToArray();
             Check.True(used.Contains(Prefix + "rtt_seconds_bucket"), "the queries were found");
+            // Only `serve` has these metrics. The monitoring suite checks them there.
+            string[] dashboard =
+                { "findings", "finding", "service_members", "service_members_expected" };
+            used = used.Except(dashboard.Select(name => Prefix + name)).ToArray();
             Check.Equal(Array.Empty<string>(),
                 used.Except(exporter.Instruments.Select(each => each.Name)));
         }
