@@ -6,10 +6,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
-	"os"
 	"runtime"
-	"runtime/debug"
 	"time"
 )
 
@@ -91,13 +88,7 @@ func (n *Node) RunIfElected(ctx context.Context, name string, options JobOptions
 // recovering turns a panic of work into an error. Otherwise each replica would crash in turn.
 func recovering(work func(context.Context, *Lead) error) func(context.Context, *Lead) error {
 	return func(ctx context.Context, lead *Lead) (err error) {
-		defer func() {
-			if cause := recover(); cause != nil {
-				fmt.Fprintf(os.Stderr, "clustergossip: a leader job has panicked: %v\n%s", cause,
-					debug.Stack())
-				err = fmt.Errorf("panic: %v", cause)
-			}
-		}()
+		defer recoverAsError("a leader job", &err)
 		return work(ctx, lead)
 	}
 }

@@ -74,6 +74,8 @@ func (n *Node) Listen(topic string, options ListenOptions) (*Subscription, error
 // OnRequest starts a goroutine that replies to each request with the handler's result. An error
 // fails the request. The goroutine ends with the context or the node. When the context ends, the
 // waiting requests are refused, so that their callers can retry.
+//
+// A panic in the handler ends the process, unless you wrap the handler in [RecoverPanics].
 func (n *Node) OnRequest(ctx context.Context, topic string,
 	handler func(Change) (Value, error)) error {
 	if ctx == nil || handler == nil {

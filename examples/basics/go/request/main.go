@@ -44,8 +44,9 @@ func run(ctx context.Context) error {
 		return err
 	}
 
+	handler := cg.RecoverPanics(square) // A panic fails the request, and not the process.
 	// Without the signal's context, the handler finishes its backlog while the node closes.
-	if err := node.OnRequest(context.Background(), "square", square); err != nil {
+	if err := node.OnRequest(context.Background(), "square", handler); err != nil {
 		return err
 	}
 	if err := node.WaitListening(ctx); err != nil {

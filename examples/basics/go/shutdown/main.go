@@ -45,7 +45,9 @@ func run(ctx context.Context, path string) error {
 	}
 
 	// Without the signal's context, the handler finishes its backlog while the node closes.
-	handler := func(request cg.Change) (cg.Value, error) { return save(file, request) }
+	handler := cg.RecoverPanics(func(request cg.Change) (cg.Value, error) {
+		return save(file, request)
+	})
 	if err := node.OnRequest(context.Background(), "orders", handler); err != nil {
 		return err
 	}

@@ -1,0 +1,31 @@
+//go:build cgo
+
+package clustergossip
+
+import (
+	"fmt"
+	"os"
+	"runtime/debug"
+)
+
+// RecoverPanics wraps a handler for [Node.OnRequest], so that a panic fails only its request
+// instead of ending the process. The caller gets ErrRequestFailed with the panic's value, and the
+// stack trace is printed to standard error.
+func RecoverPanics(handler func(Change) (Value, error)) func(Change) (Value, error) {
+	if handler == nil {
+		return nil // OnRequest reports the mistake.
+	}
+	return func(request Change) (reply Value, err error) {
+		defer recoverAsError("a request handler", &err)
+		return handler(request)
+	}
+}
+
+// recoverAsError prints a panic with its stack trace, and stores it in err. Defer it directly,
+// because recover has no effect in a nested call.
+func recoverAsError(what string, err *error) {
+	if cause := recover(); cause != nil {
+		fmt.Fprintf(os.Stderr, "clustergossip: %s has panicked: %v\n%s", what, cause, debug.Stack())
+		*err = fmt.Errorf("panic: %v", cause)
+	}
+}

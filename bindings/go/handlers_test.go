@@ -1,0 +1,28 @@
+package clustergossip_test
+
+import (
+	"errors"
+	"strings"
+	"testing"
+
+	cg "github.com/cluster-gossip/cluster-gossip/bindings/go"
+)
+
+func TestRecoverPanicsFailsOnlyThePanickingRequest(t *testing.T) {
+	a, b := pair(t)
+	ctx := patient(t)
+	divide := func(request cg.Change) (cg.Value, error) { return 12 / request.Value.(cg.Int), nil }
+	must(t, b.OnRequest(ctx, "t", cg.RecoverPanics(divide)))
+	must(t, a.WaitSynced(ctx))
+	until(t, "b listens", func() bool { return listens(a, b) })
+
+	_, err := a.Request(ctx, cg.ToAny(), "t", cg.Int(0))
+	if !errors.Is(err, cg.ErrRequestFailed) || !strings.Contains(err.Error(), "divide by zero") {
+		t.Errorf("the panic is reported as %v", err)
+	}
+	reply, err := a.Request(ctx, cg.ToAny(), "t", cg.Int(4))
+	if err != nil || reply.Value != cg.Int(3) {
+		t.Errorf("the next reply is %v, %v", reply.Value, err)
+	}
+	fails(t, "a nil handler", b.OnRequest(ctx, "t", cg.RecoverPanics(nil)), cg.ErrInvalidArgument)
+}
