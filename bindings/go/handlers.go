@@ -3,6 +3,7 @@
 package clustergossip
 
 import (
+	"bytes"
 	"fmt"
 	"os"
 	"runtime/debug"
@@ -28,4 +29,17 @@ func recoverAsError(what string, err *error) {
 		fmt.Fprintf(os.Stderr, "clustergossip: %s has panicked: %v\n%s", what, cause, debug.Stack())
 		*err = fmt.Errorf("panic: %v", cause)
 	}
+}
+
+// HasValue tests the value of a reply. It returns false for nil, for the empty [Bytes] that arrive
+// when a handler in any language returns nothing, and for the JSON null of a Node.js handler. It
+// returns true for 0, false and an empty [Text].
+func HasValue(value Value) bool {
+	switch value := value.(type) {
+	case Bytes:
+		return len(value) > 0
+	case JSON:
+		return string(bytes.TrimSpace(value)) != "null"
+	}
+	return value != nil
 }

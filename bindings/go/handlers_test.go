@@ -26,3 +26,21 @@ func TestRecoverPanicsFailsOnlyThePanickingRequest(t *testing.T) {
 	}
 	fails(t, "a nil handler", b.OnRequest(ctx, "t", cg.RecoverPanics(nil)), cg.ErrInvalidArgument)
 }
+
+func TestHasValueIsFalseOnlyForEmptyReplies(t *testing.T) {
+	node, _ := pair(t)
+	ctx := patient(t)
+	empty := []cg.Value{nil, cg.Bytes{}, cg.JSON("null"), cg.JSON(" null\n")}
+	values := append(empty, cg.Int(0), cg.Bool(false), cg.Text(""), cg.Bytes{0}, cg.JSON(`"null"`))
+	must(t, node.OnRequest(ctx, "t", func(request cg.Change) (cg.Value, error) {
+		return values[request.Value.(cg.Int)], nil
+	}))
+	must(t, node.WaitListening(ctx))
+	for i, value := range values {
+		reply, err := node.Request(ctx, cg.ToAny(), "t", cg.Int(i))
+		must(t, err)
+		if want := i >= len(empty); cg.HasValue(value) != want || cg.HasValue(reply.Value) != want {
+			t.Errorf("HasValue must be %v for %#v, received as %#v", want, value, reply.Value)
+		}
+	}
+}
