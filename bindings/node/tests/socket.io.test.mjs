@@ -79,6 +79,16 @@ test("an emitter flushes, reports a dropped event, and closes", async (t) => {
   await emitter.close();
 });
 
+test("waitSent warns only about an unknown option", async (t) => {
+  const [{ io }] = await servers(t, 1);
+  const warnings = [];
+  t.mock.method(process, "emitWarning", (message) => warnings.push(message));
+  assert.equal(await waitSent(io, { timeout: 60_000 }), true);
+  assert.deepEqual(warnings, []);
+  assert.equal(await waitSent(io, { timeoutMs: 1 }), true);
+  assert.match(warnings.join(), /"timeoutMs" for waitSent\. Did you mean "timeout"/);
+});
+
 slowTest("an ordered server handles received events before its own broadcast", async (t) => {
   const [a, b] = await servers(t, 2, { ordered: true });
   b.io.on("fail", () => {

@@ -5,6 +5,7 @@ exports.createAdapter = createAdapter;
 exports.waitSent = waitSent;
 exports.waitDelivered = waitDelivered;
 const convert_1 = require("../convert");
+const options_1 = require("../options");
 const adapter_1 = require("./adapter");
 const backplane_1 = require("./backplane");
 const outbox_1 = require("./outbox");
@@ -25,7 +26,8 @@ function createAdapter(options = {}) {
  * acknowledged its events within `timeout` milliseconds. The reason is logged.
  */
 async function waitSent(io, options = {}) {
-    return adapterOf(io).waitSent((0, convert_1.named)(options).timeout ?? outbox_1.READY_TIMEOUT_MS);
+    const { timeout } = (0, options_1.checkOptions)("waitSent", options, { timeout: true });
+    return adapterOf(io).waitSent(timeout ?? outbox_1.READY_TIMEOUT_MS);
 }
 /**
  * Waits until every responsive server has queued the events emitted so far. If the servers use

@@ -1,6 +1,7 @@
 // The Socket.IO adapter: `io.adapter(createAdapter({ cluster: "chat" }))`.
 import type { Namespace, Server } from "socket.io";
 import { invalid, named } from "../convert";
+import { checkOptions } from "../options";
 import { GossipAdapter } from "./adapter";
 import { Backplane } from "./backplane";
 import type { AdapterOptions } from "./options";
@@ -26,7 +27,8 @@ export function createAdapter(options: AdapterOptions = {}): (nsp: Namespace) =>
  * acknowledged its events within `timeout` milliseconds. The reason is logged.
  */
 export async function waitSent(io: Server, options: { timeout?: number } = {}): Promise<boolean> {
-  return adapterOf(io).waitSent(named(options).timeout ?? READY_TIMEOUT_MS);
+  const { timeout } = checkOptions("waitSent", options, { timeout: true });
+  return adapterOf(io).waitSent(timeout ?? READY_TIMEOUT_MS);
 }
 
 /**
