@@ -56,6 +56,18 @@ def run(*command: str | Path, **options: object) -> str:
     return done.stdout
 
 
+def with_site_links(text: str, page: str, pages: set[str]) -> str:
+    """Keeps readers on the site where a NuGet README links to a page by its repository URL."""
+
+    def relative(link: re.Match[str]) -> str:
+        if link[1] not in pages:
+            return link[0]
+        target = posixpath.relpath(link[1], posixpath.dirname(page) or ".")
+        return re.sub(r"README\.md$", "index.md", target)
+
+    return re.sub(rf"{re.escape(SOURCES)}/([^)#\s]+)", relative, text)
+
+
 def copy_pages() -> None:
     """Copies the pages, and the pictures and files in docs/ to which they link."""
     # Its links are relative to docs/site, those of mdBook to the root.
@@ -95,7 +107,8 @@ def copy_pages() -> None:
                 return link[0]
             return f"{SOURCES}/{found}"
 
-        page.write_text(with_tabs(LINK.sub(point, (ROOT / name).read_text())))
+        text = LINK.sub(point, (ROOT / name).read_text())
+        page.write_text(with_tabs(with_site_links(text, name, names)))
     with open(PAGES / "docs" / "site" / "references.md", "a") as page:
         page.write(REFERENCES)
     for name in run("git", "ls-files", "docs").split():
