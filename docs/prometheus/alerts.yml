@@ -3,7 +3,7 @@ groups:
   - name: cluster-gossip
     rules:
       - alert: GossipNodeCutOff
-        expr: cluster_gossip_isolated == 1
+        expr: cluster_gossip_partitioned == 1 or cluster_gossip_isolated == 1
         for: 30s
         labels: { severity: critical }
         annotations:

@@ -1,6 +1,6 @@
 #!/bin/sh
-# Handler for `cluster-gossip agent --snapshot --shared --prefix web/`. Writes one `server` line per
-# backend to FILE, and reloads nginx.
+# Handler for `cluster-gossip agent --snapshot --report-isolation --shared --prefix web/`. Writes
+# one `server` line per backend to FILE, and reloads nginx.
 #
 # Usage: update-upstreams.sh FILE [NGINX OPTION]...
 set -eu
@@ -9,7 +9,7 @@ shift
 
 # An isolated agent cannot tell which backends have failed, so it removes only drained backends.
 current=
-if [ -f "$file" ]; then
+if [ "${NODE_ISOLATED:-0}" = 1 ] && [ -f "$file" ]; then
     current=$(cat "$file")
 fi
 
@@ -21,7 +21,7 @@ servers=$(jq -r --arg current "$current" '
     def is_on:
         if .value | type == "boolean" then .value else {not_a_boolean: .key} | debug | false end;
     [.entries[], .unreachable[]? | select(.key == "web/address") | .value]
-    + [select(.isolated) | $current | scan("[0-9.]+:[0-9]+")]
+    + [$current | scan("[0-9.]+:[0-9]+")]
     - [.shared[] | select(.key | startswith("web/drain/")) | select(is_on)
         | .key | ltrimstr("web/drain/")]
     | unique[]

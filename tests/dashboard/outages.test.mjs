@@ -78,7 +78,8 @@ describe("outages", { concurrency: 4 }, () => {
     await lab.shows(".side", "Other side: 2 members", PODS[1], PODS[2]);
     await lab.exports(new RegExp(`kind="split",.*culprit="${PODS[0]}"`));
     await lab.shows(".node", `${PODS[1]} (partitioned)`);
-    assert.equal(a.metrics().isolated, 1);
+    await until("`isolated` ends with the grace", () => a.metrics().isolated === 0);
+    assert.equal(a.metrics().partitioned, 1);
     await lab.screenshot("partition");
     cut([a, b, c], []);
   });

@@ -125,6 +125,11 @@ def test_flat_metrics_follow_the_conventions(metrics):
     promtool("check", "metrics", text=text.replace("load_lag_microseconds", "load_lag"))
 
 
+def test_cut_off_alert_outlasts_the_isolated_gauge(metrics, tmp_path):
+    series = scraped(metrics, "a", ("partitioned", "1+0x20"))
+    expect(tmp_path, series, {FIRING: ['{alertname="GossipNodeCutOff"}']})
+
+
 def test_healthy_nodes_raise_no_alert(metrics, tmp_path):
     expect(tmp_path, [*scraped(metrics, "a"), *scraped(metrics, "b")], {"ALERTS": []})
 

@@ -9,7 +9,6 @@ use std::time::Duration;
 use crate::engine::context::Context;
 use crate::engine::membership::deaths;
 use crate::error::Status;
-use crate::model::Cause;
 use crate::model::event::Level;
 use crate::time::Time;
 
@@ -29,6 +28,8 @@ pub(in crate::engine) struct Isolation {
     ended: Option<Time>,
     /// Most members that were there lately are out of reach.
     is_cut_off: bool,
+    /// When `is_cut_off` became true. It stays set until this node's side is no longer a minority.
+    minority_since: Option<Time>,
     /// Another member has been present at some time.
     had_company: bool,
 }
@@ -36,7 +37,13 @@ pub(in crate::engine) struct Isolation {
 impl Isolation {
     /// A new node knows nobody.
     pub(in crate::engine) fn new(now: Time) -> Isolation {
-        Isolation { since: now, ended: None, is_cut_off: false, had_company: false }
+        Isolation {
+            since: now,
+            ended: None,
+            is_cut_off: false,
+            minority_since: None,
+            had_company: false,
+        }
     }
 
     /// Whether most members that were there lately are out of reach.
@@ -44,17 +51,19 @@ impl Isolation {
         self.is_cut_off
     }
 
-    /// Like [`Isolation::is_cut_off`], but also true while the accusations are only beginning.
+    /// Like [`Isolation::is_cut_off`], but from the first accusation to the end of the outage.
     ///
     /// If A loses its network, it declares B, C and D dead one by one, and a watcher must not act
     /// on the first of these deaths either. A connected member exchanges a probe in every
     /// interval, so two intervals without any packet show that the fault is its own.
-    pub(in crate::engine) fn is_isolated(&self, cx: &Context) -> bool {
+    pub(in crate::engine) fn is_partitioned(&self, cx: &Context) -> bool {
         let census = cx.members.census();
         let lately = cx.now.back(cx.settings.probe_interval * 2);
         let is_deaf = || cx.members.others().all(|(_, m)| m.peer.contact().heard < lately);
         let is_probed = cx.members.role().is_listed() && census.reached > 0;
-        self.is_cut_off || (is_probed && census.lost > 0 && is_deaf())
+        self.minority_since.is_some()
+            || census.lost > census.reached + 1
+            || (is_probed && census.lost > 0 && is_deaf())
     }
 
     /// Maximum pause between two tries of a seed while this node is cut off. The others may have
@@ -62,8 +71,7 @@ impl Isolation {
     /// all members may be cut off from each other.
     pub(in crate::engine) fn seed_pause(&self, cx: &Context) -> Option<Duration> {
         let side = cx.members.census().reached as u32 + 1;
-        let is_recent = self.is_cut_off && cx.members.census().lost > side as usize;
-        is_recent.then(|| cx.settings.join_retry_max.max(SIDE_SEED_INTERVAL * side))
+        self.is_cut_off.then(|| cx.settings.join_retry_max.max(SIDE_SEED_INTERVAL * side))
     }
 
     /// Compares the members that answer with those that do not, and reports a change to the host.
@@ -71,13 +79,12 @@ impl Isolation {
     pub(in crate::engine) fn look(&mut self, cx: &mut Context) {
         let census = cx.members.census();
         let (reached, lost) = (census.reached + 1, census.lost);
-        // The census forgets the dead after `departed_grace`, which does not end the outage.
-        let is_still_alone = || {
-            census.reached == 0
-                && lost + deaths::unreplaced(cx).iter().filter(|c| c.cause < Cause::Refused).count()
-                    > reached
-        };
-        let is_cut_off = lost > reached || (self.is_cut_off && is_still_alone());
+        let is_cut_off = lost > reached;
+        if is_cut_off {
+            self.minority_since.get_or_insert(cx.now);
+        } else {
+            self.minority_since.take_if(|since| lost + count_forgotten(cx, *since) <= reached);
+        }
         if std::mem::replace(&mut self.is_cut_off, is_cut_off) == is_cut_off {
             return;
         }
@@ -125,4 +132,12 @@ impl Isolation {
         }
         has_run
     }
+}
+
+/// Number of unreachable members that the census has dropped after `departed_grace`. Deaths that it
+/// had already dropped at `since` belong to an earlier outage.
+fn count_forgotten(cx: &Context, since: Time) -> usize {
+    let earliest = since.back(cx.settings.departed_grace);
+    let deaths = deaths::unreplaced(cx);
+    deaths.iter().filter(|claim| claim.is_cut_off() && claim.since >= earliest).count()
 }

@@ -355,7 +355,12 @@ impl Engine {
             gauge(
                 "isolated",
                 "1 if most of the members that were recently present are unreachable",
-                usize::from(self.isolation.is_isolated(cx)),
+                usize::from(self.isolation.is_cut_off()),
+            ),
+            gauge(
+                "partitioned",
+                "1 while this node is cut off from most members, even after departed_grace",
+                usize::from(self.isolation.is_partitioned(cx)),
             ),
             gauge("observers", "Observers that this node serves", cx.members.observers.len()),
             gauge("members_departed", "Departed members whose state is kept", departed)

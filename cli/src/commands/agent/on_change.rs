@@ -113,7 +113,11 @@ impl Runner {
         while self.is_running() && !feed.has_ended() {
             let updates = self.take(&mut feed);
             let subject = match updates.as_slice() {
-                [] => continue,
+                [] => {
+                    // The recovery time counts from the last check that found the node isolated.
+                    self.isolation.has_changed(&self.node);
+                    continue;
+                }
                 [update] => self.subject(&update.event),
                 all => format!("a batch of {}", count_of(all.len() as u64, "event")),
             };
@@ -132,8 +136,9 @@ impl Runner {
     fn run_snapshots(&mut self, mut feed: Feed) {
         let (mut applied, mut retry_at, mut backoff) = (None, None, RETRY_MIN);
         while self.is_running() && !feed.has_ended() {
+            // Polled without the option too, because `NODE_ISOLATED` must cover the recovery.
             if self.take(&mut feed).is_empty()
-                && !self.isolation.has_changed(&self.node)
+                && !(self.isolation.has_changed(&self.node) && self.agent.report_isolation)
                 && retry_at.is_none_or(|at| Instant::now() < at)
             {
                 continue;

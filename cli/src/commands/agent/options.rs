@@ -38,6 +38,9 @@ pub struct Agent {
     /// The first run waits until the agent is synced. A failed run is retried.
     #[arg(long, group = "batching", requires = "on_change", conflicts_with = "journals")]
     pub(super) snapshot: bool,
+    /// Add `isolated` and `unreachable` to the snapshot, to tell a partition from failed members.
+    #[arg(long, requires = "snapshot", conflicts_with = "batch")]
+    pub(super) report_isolation: bool,
     /// With --batch or --snapshot, collect further changes for this long before each run.
     #[arg(long, value_name = "TIME", default_value = "200ms", value_parser = duration)]
     #[arg(requires = "batching")]

@@ -1,6 +1,6 @@
 //! The input of an `--on-change --snapshot` command: the selected state as one JSON document.
 
-use cluster_gossip::{Cause, Entry, Member, MemberStatus, Node, Query};
+use cluster_gossip::{Entry, Member, Node, Query};
 use serde_json::{Value, json};
 
 use super::isolation::Isolation;
@@ -33,10 +33,13 @@ pub fn read(node: &Node, agent: &Agent, isolation: &mut Isolation) -> Outcome<Va
         state["entries"] = list(node.get(query)?, &fields);
     }
     // Checked after reading, so that it covers every death that the lists reflect.
-    if isolation.check(node) {
-        state["isolated"] = true.into();
+    let is_isolated = isolation.check(node);
+    if agent.report_isolation {
+        state["isolated"] = is_isolated.into();
         if !agent.no_entries {
-            state["unreachable"] = list(unreachable_entries(node, query)?, &fields);
+            let mut entries = node.get(query.departed())?;
+            entries.retain(|entry| isolation.is_unreachable(entry.member()));
+            state["unreachable"] = list(entries, &fields);
         }
     }
     if agent.shared {
@@ -47,18 +50,6 @@ pub fn read(node: &Node, agent: &Agent, isolation: &mut Isolation) -> Outcome<Va
         state["shared"] = list(values, &["key", "value", "type"]);
     }
     Ok(state)
-}
-
-/// The entries of dead members whose processes may still be running.
-fn unreachable_entries(node: &Node, query: Query<'_>) -> Outcome<Vec<Entry>> {
-    let mut dead = node.accusations()?;
-    dead.retain(|each| !matches!(each.cause, Cause::Refused | Cause::Replaced));
-    let mut entries = node.get(query.departed())?;
-    entries.retain(|entry| {
-        entry.member_status() == MemberStatus::Dead
-            && dead.iter().any(|each| each.member == entry.member())
-    });
-    Ok(entries)
 }
 
 fn pick(mut object: Value, fields: &[&str]) -> Value {
