@@ -3,7 +3,7 @@
 use super::address::HostPort;
 use super::ports::Ports;
 pub use super::table::Settings;
-use crate::model::{NAME_MAX, Sealing, Tags, WEIGHT_TAG, ZONE_TAG};
+use crate::model::{NAME_MAX, PUBLISHER_TAG, Sealing, Tags, WEIGHT_TAG, ZONE_TAG};
 
 /// Minimum time for which a departed life is remembered, as a multiple of `suspicion_stalled`. A
 /// member that was cut off can revive the others until it has noticed that they are gone.
@@ -42,6 +42,9 @@ impl Settings {
         }
         if self.weight != 1 {
             tags.insert(WEIGHT_TAG.into(), self.weight.to_string());
+        }
+        if self.require_peer {
+            tags.insert(PUBLISHER_TAG.into(), "1".into());
         }
         tags
     }

@@ -12,6 +12,9 @@ pub type Tags = BTreeMap<String, String>;
 /// Name of the tag that has the zone of a member.
 pub const ZONE_TAG: &str = "zone";
 
+/// The tag of a member that has `require_peer`. Unlike an entry, it arrives with the member.
+pub(crate) const PUBLISHER_TAG: &str = "cluster.publisher";
+
 /// Name of the tag that has the weight of a member, unless that is 1.
 pub const WEIGHT_TAG: &str = "cluster.weight";
 

@@ -29,6 +29,7 @@ mod voters;
 pub use ban::{Ban, BanOptions};
 pub use claim::{Claim, ClaimRef};
 pub use claim_rank::{ClaimRank, claim_rank};
+pub(crate) use contact::PUBLISHER_TAG;
 pub(crate) use contact::with_tag;
 pub use contact::{Contact, NAME_MAX, TAGS_MAX, Tags, WEIGHT_TAG, ZONE_TAG};
 pub use election::{Clocks, LeaderOptions};

@@ -104,3 +104,14 @@ def test_require_peer_holds_sends_back_until_a_member_joins(start: Start) -> Non
     start(job)
     job.wait_send_room(4, TIMEOUT)
     assert job.send("news", "text") == 0
+
+
+def test_jobs_with_require_peer_do_not_satisfy_each_other(start: Start) -> None:
+    first = start(require_peer=True)
+    second = start(first, require_peer=True)
+    for job in first, second:
+        job.wait_for_members(2, TIMEOUT)
+        with pytest.raises(errors.NotReadyError, match="without require_peer"):
+            job.send("news", "text")
+    start(first)
+    second.wait_send_room(4, TIMEOUT)

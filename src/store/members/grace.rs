@@ -36,7 +36,7 @@ impl Grace {
 }
 
 impl Table {
-    fn reach(&self, life: LifeId) -> Reach {
+    pub(super) fn reach(&self, life: LifeId) -> Reach {
         if self.status(life).is_some_and(MemberStatus::is_present) {
             Reach::Present
         } else if self.grace.members.contains(&life) {

@@ -182,6 +182,16 @@ impl Members {
         table.present - table.arriving.len()
     }
 
+    /// Whether a member without this tag has arrived, or is within its `message_grace`.
+    pub(in crate::store) fn has_any_without_tag(&self, tag: &str) -> bool {
+        let table = self.table.read();
+        table.rows.values().any(|row| {
+            !row.tags.contains_key(tag)
+                && !table.arriving.contains_key(&row.nonce)
+                && table.reach(row.nonce) != grace::Reach::Gone
+        })
+    }
+
     /// Lets the members count that were already arriving at the previous call. Returns whether
     /// there are any.
     pub(in crate::store) fn age_arrivals(&self) -> bool {

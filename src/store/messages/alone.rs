@@ -6,7 +6,7 @@
 use std::net::SocketAddr;
 
 use crate::error::{Error, Result, Status};
-use crate::model::SealMode;
+use crate::model::{PUBLISHER_TAG, SealMode};
 use crate::store::Store;
 use crate::time::Time;
 
@@ -20,15 +20,16 @@ impl Store {
 
     /// Fails with `NotReady` while `require_peer` forbids sending.
     pub(crate) fn check_peer(&self) -> Result<()> {
-        let has_peer = || self.members.arrived() > 1 || self.members.has_any_in_grace();
+        // Two jobs with the same wrong settings find each other, which proves nothing.
+        let has_peer = || self.members.has_any_without_tag(PUBLISHER_TAG);
         if !self.messages.requires_peer || has_peer() {
             return Ok(());
         }
         let rejected_by = *self.messages.rejected_by.lock();
         let cause = match rejected_by {
             Some(by) => self.explain_rejection(by),
-            None => "check that a member is running, and that this process has the same cluster \
-                     name, seeds and secret"
+            None => "check that a member without require_peer is running, and that this process \
+                     has the same cluster name, seeds and secret"
                 .to_owned(),
         };
         let text = format!("require_peer is on, and this node has found no other member: {cause}");
