@@ -2,14 +2,18 @@
 // only then. The page and the metrics must still show the cause.
 
 import assert from "node:assert/strict";
+import { once } from "node:events";
 import { renameSync, rmSync, writeFileSync } from "node:fs";
 import { after, describe, test } from "node:test";
+import { setTimeout } from "node:timers/promises";
 import { Lab, PODS, campaign, cut, launch, temporaryDirectory, until } from "./lab.mjs";
 
 const browser = await launch();
 after(() => browser.close());
 
 const VICTIM = "checkout-api-7d9f8b6c54-h6wcz";
+/** How long a member publishes a warning that is not repeated. */
+const WARNING_HOLD_MS = 60_000;
 
 function drill(name, run) {
   test(name, async (t) => {
@@ -140,6 +144,21 @@ describe("outages", { concurrency: 4 }, () => {
     await Promise.all([b.close(), c.close()]);
     await lab.shows(".finding", "warning", /no candidates for \d\d s/);
     campaign(a, "billing");
+  });
+
+  drill("leader work that ignores the end of its term", async (lab, [a]) => {
+    const repair = new AbortController();
+    const options = { lease: 3000, watchdog: 1000 };
+    const work = async () => {
+      await once(repair.signal, "abort");
+    };
+    a.runAsLeader("billing", { ...options, signal: repair.signal }, work).catch(() => {});
+    await lab.open();
+    await lab.shows(".finding", "outlived its term", PODS[0]);
+    await setTimeout(WARNING_HOLD_MS + 5000);
+    assert.match(await (await fetch(`${lab.url}/metrics`)).text(), /kind="leader_overrun"/);
+    await lab.screenshot("overrun");
+    repair.abort();
   });
 
   drill("who changed a flag", async (lab, [a]) => {

@@ -53,11 +53,10 @@ impl PublishedAlerts {
                 _ => _ = self.current.insert(cause, Alert { text, written: now, raised: now }),
             }
         }
-        // A refused entry is reported once, but stays missing.
-        if let Some(alert) = self.current.get_mut("refused")
-            && cx.members.others().any(|(_, m)| m.is_present() && m.log.refused().next().is_some())
-        {
-            alert.raised = now;
+        for (cause, alert) in &mut self.current {
+            if persists(cx, cause) {
+                alert.raised = now;
+            }
         }
         self.current.retain(|_, alert| now.since(alert.raised) < HOLD);
         if cx.settings.test_cut.is_empty() {
@@ -76,5 +75,17 @@ impl PublishedAlerts {
         if local::publish(cx, key::WARNINGS, request).is_ok() {
             self.published = text;
         }
+    }
+}
+
+/// Whether a fault that is reported only when it begins is still present.
+fn persists(cx: &Context, cause: &str) -> bool {
+    match cause {
+        "refused" => {
+            cx.members.others().any(|(_, m)| m.is_present() && m.log.refused().next().is_some())
+        }
+        "mtu" => cx.outbox.paths.narrowed() > 0,
+        "leader_overrun" => cx.store.has_overrunning_work(),
+        _ => false,
     }
 }

@@ -123,6 +123,11 @@ impl Store {
         }
     }
 
+    /// Whether work that has outlived its term is still running.
+    pub(crate) fn has_overrunning_work(&self) -> bool {
+        self.all_seats().iter().any(|seat| seat.state.lock().work.is_overrunning())
+    }
+
     fn report_overrun(&self, now: Time, seat: &Seat) {
         let mut state = seat.state.lock();
         // A successor can start about a tenth of a lease after the term has ended.

@@ -128,6 +128,10 @@ impl Work {
         self.job.is_some() && self.running.is_some()
     }
 
+    pub(super) fn is_overrunning(&self) -> bool {
+        self.running.is_some_and(|running| running.is_overrun_reported)
+    }
+
     pub(super) fn start(&mut self, now: Time, term: u64) {
         self.running = Some(Running {
             term,

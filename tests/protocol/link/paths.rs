@@ -6,6 +6,7 @@ use std::time::Duration;
 use cluster_gossip::engine::{Path, Report, SendFailure};
 use cluster_gossip::model::MemberStatus;
 use cluster_gossip::model::event::kind;
+use cluster_gossip::model::keys::key;
 use cluster_gossip::store::events::Event;
 use gossip_sim::checks;
 use gossip_sim::faults::Fault;
@@ -143,6 +144,20 @@ fn values_of_all_sizes_arrive_without_tcp() {
             assert!(all_hold(&world, "late", MemberStatus::Alive));
         }
     }
+}
+
+/// Smaller packets end the losses, so the warning is not repeated although its cause lasts.
+#[test]
+fn mtu_warning_stays_published_while_packets_are_limited() {
+    let mut world = warned(1, Network::default(), 1);
+    set_many(&mut world, "a");
+    world.set(0, "large", &[1; 300_000], None);
+    world.run(10 * SECOND);
+    let late = world.start("late", &[0], |_| ());
+    world.nodes[late].datagram_max = 1252;
+    world.run(300 * SECOND);
+    let published = world.nodes[0].store.get(world.now, None, key::WARNINGS, false);
+    assert!(published.iter().any(|it| String::from_utf8_lossy(it.entry.value()).contains("MTU")));
 }
 
 /// The network drops packets above the minimum MTU of IPv6 without notice. Everything arrives, in
