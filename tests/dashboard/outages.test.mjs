@@ -161,6 +161,15 @@ describe("outages", { concurrency: 4 }, () => {
     repair.abort();
   });
 
+  drill("stranger that retries from several ports", async (lab) => {
+    const stranger = lab.add("stranger", { cluster: "staging" });
+    await lab.open();
+    await lab.shows(".finding", "wrong cluster name");
+    const metrics = await (await fetch(`${lab.url}/metrics`)).text();
+    assert.match(metrics, /kind="cluster",.*culprit="127\.0\.0\.1"/);
+    stranger.kill();
+  });
+
   drill("who changed a flag", async (lab, [a]) => {
     const as = (name, ...args) => lab.run("-o", `name=${name}`, ...args);
     await as("alice-laptop", "share", "sale", "spring");

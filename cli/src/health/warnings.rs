@@ -53,7 +53,8 @@ const ABOUT_MEMBERS: &[[&str; 3]] = &[
      "Check the disk space, and the path and permissions of `shared_file`."],
     ["keys_file", "Keys file was not applied",
      "Correct the file, or install the new key on the other members first."],
-    ["mtu", "Large packets are lost", "Lower `max_packet` on all members, or fix the MTU."],
+    ["mtu", "Large packets are lost",
+     "Lower `max_packet` on all members, or fix the MTU, which is retested after ten minutes."],
     ["resources", "Out of file descriptors or memory",
      "Raise the limit (`ulimit -n`), or look for a leak in the application."],
     ["replayed", "Packets are rejected as replays",
@@ -138,7 +139,7 @@ impl Published {
             for (text, ids) in reporters {
                 let labels: Vec<String> = ids.iter().map(|id| directory.label(id)).collect();
                 let who = first_of(&labels.iter().map(String::as_str).collect::<Vec<_>>());
-                let remedy = format!("{remedy} This warning clears within a minute of the fix.");
+                let remedy = format!("{remedy} This clears a minute after the last occurrence.");
                 // The reporter of a stranger is not at fault.
                 let subject = if ABOUT_STRANGERS.contains(row) { "" } else { ids[0] };
                 // Members store a shared value as an entry with this prefix.
@@ -166,7 +167,11 @@ fn attribute(mut finding: Finding, reporters: &str) -> Finding {
     if finding.subject.is_empty() && address.is_some() && !message.starts_with(culprit) {
         finding.text = format!("{culprit} cannot join: {}", finding.text);
     }
-    finding.with_culprit(culprit)
+    match culprit.parse::<SocketAddr>() {
+        // A stranger retries from changing ports, and each new culprit would be a new alert.
+        Ok(sender) if finding.subject.is_empty() => finding.with_culprit(&sender.ip().to_string()),
+        _ => finding.with_culprit(culprit),
+    }
 }
 
 /// Members that have joined, but do not get the cluster's state.
