@@ -6,16 +6,21 @@ same test in tests/backplanes/test_encryption.py.
 
 from __future__ import annotations
 
+import json
 import os
 import re
+import shlex
 import socket
 import subprocess
+import sys
+import textwrap
 import time
 from collections.abc import Iterator
 from contextlib import ExitStack, closing
 from pathlib import Path
 
 import pytest
+from netns.manifests import DEPLOY, Unit, Workload, compose_service
 from support.checkout import ROOT
 from support.cli import CLI, run, subcommands
 from support.namespaces import isolate
@@ -29,6 +34,7 @@ pytestmark = pytest.mark.slow
 
 SECRET = "django-insecure-x$HOME#(a)%AB_C%=$Q1*^@!0123456789"
 TARGET = "127.0.0.1:4711"
+HOSTS = "db1 db2 h1 h2 h3 host1 host2 shop shop1 shop2 shop-gossip web1 web2"
 OFFLINE = {"settings", "keygen", "completions", "man"}
 # A new subcommand is tested automatically, and fails until it has its required arguments here.
 ARGUMENTS = {
@@ -67,18 +73,18 @@ def start(stack: ExitStack, *arguments: str, **variables: str) -> subprocess.Pop
     for descriptor in terminal:
         stack.callback(os.close, descriptor)
     environment = {**os.environ, **variables}
-    process = subprocess.Popen(
-        [CLI, *arguments], env=environment, stdin=terminal[1], stdout=terminal[1]
-    )
+    # Nobody reads the terminal, so a long output would keep a command from exiting.
+    output = terminal[1] if "top" in arguments else subprocess.DEVNULL
+    process = subprocess.Popen([CLI, *arguments], env=environment, stdin=terminal[1], stdout=output)
     stack.enter_context(process)
     stack.callback(process.kill)
     return process
 
 
-def keyless_client(stack: ExitStack, address: str) -> Node:
+def keyless_client(stack: ExitStack, address: str, cluster: str = "shop") -> Node:
     """A node that retries so often that it also meets a command that exits at once."""
     retries = {"join_retry": "10ms", "join_retry_max": "10ms"}
-    node = Node(cluster="shop", bind="127.0.0.1:0", seeds=address, **retries)
+    node = Node(cluster=cluster, bind="127.0.0.1:0", seeds=address, **retries)
     return stack.enter_context(closing(node))
 
 
@@ -87,7 +93,7 @@ def is_admitted(client: Node) -> bool:
 
 
 def assert_refused(client: Node, address: str) -> None:
-    run("-a", address, "-c", "shop", "--timeout=1", "members", status=3)
+    run("-a", address, "-c", client.setting("cluster"), "--timeout=1", "members", status=3)
     assert not is_admitted(client)
 
 
@@ -153,13 +159,143 @@ def recipes() -> dict[str, str]:
 
 
 RECIPES = recipes()
+COMPILED = [
+    name for name, text in RECIPES.items() if re.match("```(cpp|csharp|json|go|rust)", text)
+]
 
 
-@pytest.mark.parametrize("name", RECIPES)
+def shell(stack: ExitStack, folder: Path, script: str) -> subprocess.Popen[bytes]:
+    """Runs a script for which the recipes' host names resolve to this namespace."""
+    (folder / "hosts").write_text(f"127.0.0.1 localhost {HOSTS}\n")
+    path = os.pathsep.join([str(Path(CLI).parent), os.environ["PATH"]])
+    process = subprocess.Popen(
+        ["unshare", "--mount", "sh", "-ec", f"mount --bind hosts /etc/hosts\n{script}"],
+        cwd=folder,
+        env={**os.environ, "PATH": path, "SECRET_KEY": SECRET, "HOSTNAME": "web1"},
+    )
+    stack.enter_context(process)
+    stack.callback(process.kill)
+    return process
+
+
+def deployment_script(name: str, folder: Path) -> str:
+    """Starts a deployment file's program with its variables, and with its volumes in `folder`."""
+    if name == "compose.yaml":
+        program = compose_service()[2]
+    else:
+        program = Unit("shop1").program if name == "shop.service" else Workload(name).program("a")
+    (folder / "keys").write_text(run("keygen", "--from-secret", f"-osecret={SECRET}").stdout)
+    variables = [
+        f"{variable}={Path(value).name if variable.endswith('_FILE') else value}"
+        for variable, value in program.environment.items()
+    ]
+    is_service = program.script in program.command
+    command = [sys.executable, str(DEPLOY / "shop.py")] if is_service else program.command
+    return shlex.join(["exec", "env", *variables, *command])
+
+
+def recipe_script(name: str, folder: Path) -> str:
+    """Starts a member from a recipe. An agent stands in for the program of a settings block."""
+    if ":" not in name:
+        return deployment_script(name, folder)
+    text = textwrap.dedent(re.sub(r"(?m)^```.*", "", RECIPES[name])).strip()
+    agent = "exec cluster-gossip -obind=:4711 agent"
+    if text.startswith("export"):
+        return f"{text}\n{agent}"
+    if "Node" in text:
+        imports = "import os, signal, sys\nfrom cluster_gossip import Node"
+        code = f"{imports}\nnode = {text}\nsignal.pause()"
+        script = shlex.join(["exec", sys.executable, "-c", code, "a"])
+    elif RECIPES[name].startswith("```yaml"):
+        script = f"{agent} --load recipe --format yaml --section gossip"
+    else:
+        script = f"{agent} --config recipe"
+    (folder / "recipe").write_text(text.replace("YOUR-SECRET", SECRET))
+    # The variable alone would encrypt any recipe, so only those that ask for it get it.
+    if "CLUSTER_GOSSIP_SECRET" in text or 'seal="require"' in text:
+        return f'export CLUSTER_GOSSIP_SECRET="$SECRET_KEY"\n{script}'
+    return script
+
+
+def assert_needs_secret(stack: ExitStack, cluster: str, address: str) -> None:
+    client = keyless_client(stack, address, cluster)
+    run("-a", address, "-c", cluster, "--timeout=60", "members", CLUSTER_GOSSIP_SECRET=SECRET)
+    assert_refused(client, address)
+
+
+@pytest.mark.parametrize("name", [name for name in RECIPES if name not in COMPILED])
+def test_running_recipe_admits_only_clients_with_the_key(
+    stack: ExitStack, tmp_path: Path, name: str
+) -> None:
+    shell(stack, tmp_path, recipe_script(name, tmp_path))
+    cluster = re.search(r"(?i)cluster(?:, value)? ?[=:] ?(\w+)", RECIPES[name])
+    assert_needs_secret(stack, cluster[1] if cluster else "default", TARGET)
+
+
+LEAD_PAGE = (ROOT / "docs/lead.md").read_text(encoding="utf-8")
+
+
+@pytest.mark.parametrize("line", sorted(set(re.findall("cluster-gossip --config .*", LEAD_PAGE))))
+def test_lead_recipe_runs_its_program_in_an_encrypted_cluster(
+    stack: ExitStack, tmp_path: Path, line: str
+) -> None:
+    (name,) = [name for name in RECIPES if name.startswith("docs/lead.md")]
+    agent = recipe_script(name, tmp_path)
+    if "bind=" not in line:
+        shell(stack, tmp_path, agent)
+    for program in tmp_path / "scheduler", tmp_path / "backup.sh":
+        program.write_text("#!/bin/sh\ntouch started\nexec sleep 300\n")
+        program.chmod(0o755)
+    shell(stack, tmp_path, f'PATH="$PWD:$PATH"\nexec {line.replace("/etc/jobs.conf", "recipe")}')
+    until("the program runs", (tmp_path / "started").exists)
+    members = run("-a", TARGET, "-cjobs", "--json", "members", CLUSTER_GOSSIP_SECRET=SECRET)
+    for member in json.loads(members.stdout):
+        assert_needs_secret(stack, "jobs", member["address"])
+
+
+def test_socket_io_recipe_delivers_only_with_the_secret(stack: ExitStack, tmp_path: Path) -> None:
+    page = (ROOT / "docs/backplanes.md").read_text(encoding="utf-8")
+    server, job = re.findall(r"(?s)```js\n(.*?)```", page)[:2]
+    client = """
+        const { writeFileSync } = await import("node:fs");
+        io.on("connection", (socket) => (socket.join("lobby"), writeFileSync("joined", "")));
+        const client = (await import("socket.io-client")).io("http://127.0.0.1:3000");
+        client.on("news", ({ title }) => writeFileSync(title, ""));
+    """
+    (tmp_path / "server.mjs").write_text(server + client)
+    (tmp_path / "job.mjs").write_text(server.partition("const io")[0] + job)
+    modules = tmp_path / "node_modules"
+    modules.mkdir()
+    (modules / "cluster-gossip").symlink_to(ROOT)
+    for package in "socket.io", "socket.io-client":
+        (modules / package).symlink_to(ROOT / "node_modules" / package)
+    shell(stack, tmp_path, "exec node server.mjs")
+    until("the client has joined", (tmp_path / "joined").exists)
+    mistakes = ["unset SECRET_KEY", *2 * ['SECRET_KEY="old-$SECRET_KEY"']]
+    jobs = [shell(stack, tmp_path, f"{mistake}\nexec node job.mjs") for mistake in mistakes]
+    assert [each.wait(LIMIT_SECONDS) for each in jobs] == [1, 1, 1]
+    assert not (tmp_path / "Hello").exists()
+    assert shell(stack, tmp_path, "exec node job.mjs").wait(LIMIT_SECONDS) == 0
+    until("the event arrives", (tmp_path / "Hello").exists)
+
+
+def test_node_service_is_encrypted_by_its_variables(stack: ExitStack, tmp_path: Path) -> None:
+    page = "bindings/node/README.md"
+    (exports,) = [text for name, text in RECIPES.items() if name.startswith(page)]
+    text = (ROOT / page).read_text(encoding="utf-8")
+    (service,) = re.findall(r"(?s)```js file=service.mjs\n(.*?)```", text)
+    (tmp_path / "service.mjs").write_text(service)
+    (tmp_path / "node_modules").mkdir()
+    (tmp_path / "node_modules/cluster-gossip").symlink_to(ROOT)
+    shell(stack, tmp_path, f"{exports}\nexec node service.mjs")
+    assert_needs_secret(stack, "shop", TARGET)
+
+
+@pytest.mark.parametrize("name", COMPILED)
 def test_encryption_settings_of_a_recipe_refuse_a_keyless_client(
     stack: ExitStack, tmp_path: Path, name: str
 ) -> None:
-    """Recipes are in many languages, so only their encryption settings are applied to a node."""
+    """These recipes need a compiler, so only their encryption settings are applied to a node."""
     (tmp_path / "keys").write_text(new_key())
     text = re.sub(r"(?m)(^|\s)(#|//) .*", "", RECIPES[name].lower())
     settings = {}
