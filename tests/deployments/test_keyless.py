@@ -326,3 +326,19 @@ def test_plaintext_on_a_network_is_announced_once_unless_it_is_chosen(stack: Exi
     assert "plaintext" not in run("-a", exposed.address, "check").stdout
     exposed.reconfigure(seal="off")
     until("the notice is withdrawn", lambda: not exposed.get("cluster:warnings"))
+
+
+def test_plaintext_is_announced_on_stderr_without_a_log_reader(
+    stack: ExitStack, capfd: pytest.CaptureFixture[str]
+) -> None:
+    waiting = Node(seeds="127.0.0.1:4700", bootstrap_timeout=0)
+    forwarding = Node()
+    forwarding.on_change(lambda _: None, kinds=Kind.WARNING)
+    quiet = [waiting, forwarding, Node(log_level="error"), Node(seal="off")]
+    exposed = Node(bind=":4799")
+    for node in (*quiet, exposed):
+        stack.enter_context(closing(node))
+    until("the notice is published", lambda: exposed.get("cluster:warnings"))
+    time.sleep(2)  # Lets a wrong or repeated warning appear.
+    (line,) = capfd.readouterr().err.splitlines()
+    assert re.search(r"accepts plaintext at \S+:4799", line)

@@ -8,7 +8,9 @@ use std::time::Duration;
 
 use crate::error::Status;
 use crate::model::event::Level;
+use crate::runtime::host::blocking::Job;
 use crate::runtime::task::node_core::TARGET;
+use crate::runtime::task::stderr;
 use crate::store::Store;
 
 /// Longer than a script or a CLI command takes, because cron mails whatever a job prints.
@@ -29,5 +31,20 @@ pub(super) async fn announce(store: Arc<Store>, bound: SocketAddr) {
              members, or set seal=off if you trust the network"
         );
         store.warn("plaintext", Level::Warn, Status::BadSetting, TARGET, &text);
+        print_if_unread(store, text).await;
+    }
+}
+
+async fn print_if_unread(store: Arc<Store>, text: String) {
+    // A short job may still be waiting for its cluster.
+    while !store.is_synced() {
+        tokio::time::sleep(DELAY).await;
+    }
+    if store.settings().needs_plaintext_notice() {
+        // Standard error may be a full pipe, which must not block the other nodes' tasks.
+        Job::start(move || {
+            stderr::warn_if_unread(&store, &text);
+            Ok(())
+        });
     }
 }
