@@ -88,6 +88,14 @@ def test_every_file_gives_the_same_key_and_refuses_a_placeholder(tmp_path: Path,
         assert "placeholder" in error and value[6:20] not in error
 
 
+def test_script_that_keeps_its_key_in_the_secret_variable_still_connects() -> None:
+    key = run("keygen").stdout.strip()
+    with Node(cluster="shop", bind="127.0.0.1:0", keys=key, seal="require") as member:
+        options = ["-a", member.address, "-cshop", f"-okeys={key}"]
+        run(*options, "share", "sale", "on", CLUSTER_GOSSIP_SECRET=key)
+        assert member.id[:8] in run(*options, "members", CLUSTER_GOSSIP_SECRET=key).stdout
+
+
 def test_unrelated_secret_variable_only_warns(node: Node) -> None:
     done = run("-a", node.address, "members", CLUSTER_GOSSIP_SECRET="shop-keys")
     assert "ignored" in done.stderr and "shop-keys" not in done.stderr
