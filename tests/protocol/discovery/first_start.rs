@@ -22,14 +22,13 @@ fn start(world: &mut World, address: SocketAddr, text: &str) {
     world.spawn_near(start, &nearby, |defaults| *defaults = settings);
 }
 
-fn assert_ready_after(world: &mut World, wait: Duration, context: &str) -> Duration {
+fn assert_ready_after(world: &mut World, wait: Duration, context: &str) {
     let began = world.now;
     let are_ready = |w: &World| w.members().iter().all(|node| w.nodes[*node].store.is_synced());
     let is_ready = world.run_until(20 * SECOND, MS, are_ready);
     let elapsed = world.now.since(began);
     println!("{context}: ready after {elapsed:?}");
     assert!(is_ready && elapsed <= wait + HANDSHAKES, "{context}: {elapsed:?}");
-    elapsed
 }
 
 #[test]
@@ -72,20 +71,15 @@ const RECIPES: &[&str] =
 fn new_deployment_is_ready_as_soon_as_its_last_pod_has_started() {
     for settings in RECIPES {
         for (replicas, gap) in [(1, MS), (3, MS), (8, MS), (3, 2 * SECOND)] {
-            let mut times = Vec::new();
-            for seed in seeds(5) {
+            for seed in seeds(3) {
                 let mut world = listed_pods(seed, replicas);
                 for pod in 0..replicas {
                     world.run(gap);
                     start(&mut world, address_of(pod), settings);
                 }
                 let context = format!("{settings}, {replicas} pods {gap:?} apart, seed {seed}");
-                // A few simultaneous starts take up to one gossip interval longer than the median.
-                let slack = world.base.gossip_interval;
-                times.push(assert_ready_after(&mut world, slack, &context));
+                assert_ready_after(&mut world, Duration::ZERO, &context);
             }
-            times.sort_unstable();
-            assert!(times[times.len() / 2] <= HANDSHAKES, "{settings}, {replicas} pods: {times:?}");
         }
     }
 }

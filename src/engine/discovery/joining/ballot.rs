@@ -10,14 +10,17 @@
 
 use std::time::Duration;
 
+use crate::collections::backoff::Backoff;
 use crate::collections::hash::HashMap;
 use crate::engine::context::Context;
 use crate::model::LifeId;
 use crate::time::Time;
 use crate::wire::frame::{BootstrapVote, Frame, Search};
 
-/// Interval at which an unchanged vote is sent again, in case it was lost.
-const REPEAT: Duration = Duration::from_millis(200);
+/// Backoff for resending an unchanged vote. The first copy is often lost even on a perfect network:
+/// B can learn of the coordinator A before A learns of B, and A drops the votes of unknown nodes.
+const REPEAT_MIN: Duration = Duration::from_millis(50);
+const REPEAT_MAX: Duration = Duration::from_millis(200);
 
 /// Time for which a vote counts. It spans enough repeats that a large group on a lossy network has
 /// all votes at once.
@@ -30,6 +33,8 @@ pub(super) struct Ballot {
     votes: HashMap<LifeId, (BootstrapVote, Time)>,
     /// The recipient of this node's last vote, the vote, and when it was sent.
     sent: Option<(LifeId, BootstrapVote, Time)>,
+    /// Time from that vote to its next copy.
+    repeat_after: Duration,
     /// A vote differs from its predecessor, and has not been counted yet.
     has_news: bool,
     /// The group's result, if the coordinator has told this node to bootstrap.
@@ -78,7 +83,11 @@ impl Ballot {
         if coordinator == cx.me() {
             return self.count(cx, own);
         }
-        if self.sent.is_none_or(|(_, vote, at)| vote != own || at + REPEAT <= cx.now) {
+        if self.sent.is_none_or(|(_, vote, _)| vote != own) {
+            self.repeat_after = Duration::ZERO;
+        }
+        if self.sent.is_none_or(|(.., at)| at + self.repeat_after <= cx.now) {
+            self.repeat_after = Backoff::new(REPEAT_MIN).up_to(REPEAT_MAX).after(self.repeat_after);
             send(cx, coordinator, own);
             self.sent = Some((coordinator, own, cx.now));
         }
