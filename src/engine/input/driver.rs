@@ -365,6 +365,8 @@ impl Engine {
             if self.cx.members.role().is_listed() {
                 unreached::on_moved(&mut self.cx);
             }
+            // Its notices would keep them waiting, while their requests go to the former address.
+            serving::dismiss(&mut self.cx);
             self.copies.on_moved(&mut self.cx, former);
             self.cx.effects.push(Effect::MayBeRestored);
         }

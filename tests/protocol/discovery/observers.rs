@@ -185,6 +185,22 @@ fn observer_follows_its_server_after_partition() {
     }
 }
 
+#[test]
+fn observer_stays_current_when_its_busy_server_changes_its_address() {
+    for seed in seeds(3) {
+        let mut world = at_rest(seed, Network::default(), 3);
+        let observer = observe(&mut world, 1)[0];
+        catch_up(&mut world, seed, 20);
+        world.move_to(0, ([10, 0, 0, 99], 4000).into());
+        for n in 0..20 {
+            world.set(1, &format!("key{n}"), b"v", None);
+            world.run(200 * MS);
+        }
+        let last = world.nodes[observer].store.entry("key19", world.nodes[1].nonce);
+        assert!(last.is_some(), "seed {seed}");
+    }
+}
+
 /// An operator looks at the cluster a minute after three failures and one orderly departure.
 #[test]
 fn late_observer_knows_who_has_died_and_why() {
