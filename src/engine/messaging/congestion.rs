@@ -54,8 +54,13 @@ impl Congestion {
     }
 
     /// Whether packets wait in a queue, for longer than jitter and timers explain.
-    pub(super) fn has_queue(&self) -> bool {
-        self.rtt().saturating_sub(HOP_MIN) * 2 / 3 > self.rtt_min
+    fn has_queue(&self) -> bool {
+        self.is_queueing_delay(self.rtt())
+    }
+
+    /// Whether a round trip of this length has waited in a queue.
+    pub(super) fn is_queueing_delay(&self, rtt: Duration) -> bool {
+        rtt.saturating_sub(HOP_MIN) * 2 / 3 > self.rtt_min
     }
 
     /// Notes a datagram that the receiver acknowledges without delay.

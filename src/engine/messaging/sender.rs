@@ -66,6 +66,9 @@ struct Flight {
 struct Stream {
     /// Bytes acknowledged since the last failure.
     delivered: u64,
+    /// RTT of the last acknowledged frame, if it used TCP. Such a lane sends too few datagrams to
+    /// notice a queue from their RTT.
+    rtt: Duration,
     /// Since when the receiver has answered polls without receiving anything over TCP.
     overtaken: Option<Time>,
     retry_at: Time,
@@ -145,9 +148,10 @@ impl Sender {
 
     /// Whether the lane is behind, or has recently waited in a queue of the network.
     pub(super) fn has_slow_path(&self, cx: &Context) -> bool {
+        let rtt = self.congestion.rtt().max(self.stream.rtt);
         self.backlog() > cx.store.messages.buffer.backlog_max()
             || self.is_lagging(cx)
-            || self.congestion.has_queue() && cx.now.since(self.answered) < STALLED
+            || self.congestion.is_queueing_delay(rtt) && cx.now.since(self.answered) < STALLED
     }
 
     /// Whether this receiver holds up faster ones: it is [`STALLED`] behind another receiver, which
@@ -225,7 +229,9 @@ impl Sender {
         for flight in self.flights.extract_if(.., |flight| has_arrived(&flight.span)) {
             if flight.path == Path::Stream {
                 self.stream.delivered += flight.span.end - flight.span.start;
+                self.stream.rtt = cx.now.since(flight.sent);
             } else {
+                self.stream.rtt = Duration::ZERO;
                 self.has_reordered |= flight.serial < overtaken_below;
             }
         }

@@ -2,7 +2,7 @@
 
 use cluster_gossip::{Status, To};
 use gossip_sim::run::{MS, SECOND, seeds};
-use gossip_sim::world::Uplink;
+use gossip_sim::world::{Latency, Uplink};
 
 use super::messages::{LARGE, Test};
 
@@ -51,6 +51,23 @@ fn slow_uplink_carries_messages_rather_than_retransmissions() {
         assert_eq!(test.world.sum("direct_messages_dropped"), 0);
         println!("{} copies of the 1,000 that fit the link; TCP: {has_tcp}", test.apps.received);
         assert!(test.apps.received > 500);
+    }
+}
+
+/// One lane may fall back to datagrams, and then gets less of the link than the lane on TCP.
+#[test]
+fn lane_that_loses_the_shared_uplink_to_a_tcp_lane_keeps_its_backlog() {
+    for seed in seeds(3) {
+        let mut test = Test::new(seed, 3, 1 << 20);
+        test.world.nodes[2].tcp_blocked = true;
+        test.world.net.latency = Latency::constant(30 * MS);
+        test.run(30 * SECOND);
+        test.world.net.uplink = Some(Uplink { rate: 250_000.0, queue: 100 * MS });
+        for _ in 0..600 {
+            assert!(matches!(test.send(To::All, 50_000), Ok(2) | Err(Status::Limit)));
+            test.run(50 * MS);
+        }
+        assert_eq!(test.world.sum("direct_messages_dropped"), 0, "seed {seed}");
     }
 }
 
