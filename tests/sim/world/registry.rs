@@ -1,6 +1,6 @@
 //! The platform's list of running members, as a headless Service with caching name servers has it.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::ops::Range;
 use std::time::Duration;
@@ -25,6 +25,9 @@ pub struct Registry {
     pub empty: f64,
     /// When each of these nodes is omitted although it runs, like a force-deleted pod.
     pub omitted: BTreeMap<usize, Range<Time>>,
+    /// For each node, the processes that it can know to have been listed: from its own answers, or
+    /// from a listed member. An outage that outlasts all of those nodes erases the knowledge.
+    pub witnessed: BTreeMap<usize, BTreeSet<usize>>,
 }
 
 impl Default for Registry {
@@ -35,6 +38,7 @@ impl Default for Registry {
             failed: 0.1,
             empty: 0.05,
             omitted: BTreeMap::new(),
+            witnessed: BTreeMap::new(),
         }
     }
 }
@@ -68,7 +72,24 @@ impl World {
 
     pub(super) fn listing(&mut self, asker: usize) -> Result<Listing, String> {
         let endpoint = |address: SocketAddr| Endpoint { address, last_port: Some(address.port()) };
-        let endpoints = self.registered_addresses(asker)?.into_iter().map(endpoint).collect();
+        let addresses = self.registered_addresses(asker)?;
+        self.note_witnessed(asker, &addresses);
+        let endpoints = addresses.into_iter().map(endpoint).collect();
         Ok(Listing { endpoints, ttl: Some(self.registry.ttl) })
+    }
+
+    fn note_witnessed(&mut self, asker: usize, listed: &[SocketAddr]) {
+        if !listed.contains(&self.nodes[asker].address) {
+            return;
+        }
+        let mut witnessed = self.registry.witnessed.remove(&asker).unwrap_or_default();
+        for (number, node) in self.nodes.iter().enumerate() {
+            let known = self.nodes[asker].store.members.get(node.nonce);
+            if known.is_some_and(|member| listed.contains(&member.address)) {
+                witnessed.insert(number);
+                witnessed.extend(self.registry.witnessed.get(&number).into_iter().flatten());
+            }
+        }
+        self.registry.witnessed.insert(asker, witnessed);
     }
 }

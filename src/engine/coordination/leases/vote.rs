@@ -356,7 +356,10 @@ impl Vote {
         if !unreachable.is_empty() && self.electable_since.is_none() {
             let registry = match &cx.members.registry.obstacle {
                 Some(obstacle) => obstacle,
-                None if cx.settings.has_registry() => "the registry has not released them yet",
+                None if cx.settings.has_registry() => {
+                    "the registry has not released them yet, and never will if no running member \
+                     knows that it listed them"
+                }
                 None => "set registry or voter_timeout to recover automatically",
             };
             format!(

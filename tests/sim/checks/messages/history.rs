@@ -109,13 +109,20 @@ impl History {
             any(&|to| ledger.were_separated((from, to)) && is_final((from, to)))
                 .then_some(Limit::Separation)
         };
+        // If the listener has missed the sender's exit, another member reports the gap in its own
+        // name.
+        let has_proxy_gap = |to: usize| {
+            sender == Sender::Left
+                && !ledger.has_seen_exit(to, from)
+                && (0..world.nodes.len()).any(|other| has_gap((other, to)))
+        };
         Missing {
             number,
             from,
             to: delivery.1,
             sender,
             // A node that cannot name the sender may report a gap in its own name.
-            has_gap: any(&|to| has_gap((from, to)) || has_gap((to, to))),
+            has_gap: any(&|to| has_gap((from, to)) || has_gap((to, to)) || has_proxy_gap(to)),
             limit,
             was_disturbed: is_disturbed(from) || any(&is_disturbed),
         }

@@ -120,9 +120,12 @@ fn describe_voter(world: &World, life: LifeId, survivors: &BTreeSet<usize>) -> V
     // The others may know only a former address of a node that has moved, where nothing answers.
     let is_silent =
         node.has_moved || world.at(node.address).is_none_or(|at| world.nodes[at].host_lost);
+    // The registry releases only a voter that it is known to have listed.
+    let mut witnesses = survivors.iter().filter_map(|other| world.registry.witnessed.get(other));
+    let is_released = node.settings.has_registry() && witnesses.any(|of| of.contains(&number));
     if survivors.contains(&number) {
         Voter::Running
-    } else if node.running() || is_replaced || is_silent && node.settings.has_registry() {
+    } else if node.running() || is_replaced || is_silent && is_released {
         Voter::Crashed
     } else if is_silent {
         Voter::Vanished
