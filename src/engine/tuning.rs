@@ -105,6 +105,13 @@ pub struct Tuning {
     pub shared_claims_members: usize,
 }
 
+impl Tuning {
+    /// The packets that batching saves with this many peers, relative to a large cluster: 0 to 1.
+    pub(crate) fn load_share(&self, peers: usize) -> f32 {
+        (peers as f32 / self.load_peers as f32).min(1.0)
+    }
+}
+
 impl Default for Tuning {
     fn default() -> Tuning {
         Tuning {

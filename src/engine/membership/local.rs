@@ -6,6 +6,7 @@ use crate::engine::context::Context;
 use crate::engine::effects::Effect;
 use crate::engine::membership::changes;
 use crate::engine::membership::{pieces, update};
+use crate::engine::pace::flood::Cut;
 use crate::engine::pace::timeouts::Wait;
 use crate::engine::timers::Timer;
 use crate::error::Result;
@@ -75,9 +76,11 @@ pub(in crate::engine) fn drain(cx: &mut Context) {
 fn drain_piece(cx: &mut Context) {
     let store = cx.store.clone();
     if !store.is_draining() {
-        let is_drained = review_backlog(cx);
-        let writes = store.last_seq().saturating_sub(cx.members.local().log.held().watermark);
-        cx.pace.flood.on_cut(cx.now, store.written_bytes(), writes, is_drained);
+        if cx.pace.flood.next_cut().is_some_and(|at| at <= cx.now) {
+            let cut = describe_cut(cx);
+            cx.pace.flood.on_cut_due(cx.now, cut);
+        }
+        cx.pace.flood.clear_keys();
         cx.timers.set(Timer::Cut, cx.pace.flood.next_cut().unwrap_or(Time::NEVER));
     }
     if !store.is_dirty() {
@@ -97,17 +100,19 @@ fn drain_piece(cx: &mut Context) {
     }
 }
 
-/// Returns whether some member has caught up with a write backlog. If not, updates what it needs.
-fn review_backlog(cx: &mut Context) -> bool {
-    let Some(end) = cx.pace.flood.backlog_end() else { return false };
+fn describe_cut(cx: &Context) -> Cut {
     let me = cx.me();
-    let is_drained = !cx.pace.flood.is_backing_off(cx.now)
-        && cx.members.others().any(|(_, member)| member.peer.offset(me, me) >= Some(end));
-    if !is_drained {
-        let timeout = cx.timeout(me, Wait::Request);
-        cx.pace.flood.extend_backlog(cx.now, cx.store.last_seq(), timeout);
+    let last_seq = cx.store.last_seq();
+    let offsets = cx.members.others().filter_map(|(_, member)| member.peer.offset(me, me));
+    // Smaller cuts travel as rumors, which would flood a member that has a queue.
+    let may_speed_up = cx.settings.rumors && !cx.pushes.is_queueing(cx.now);
+    Cut {
+        written: cx.store.written_bytes(),
+        writes: last_seq.saturating_sub(cx.members.local().log.held().watermark),
+        last_seq,
+        acknowledged: offsets.max().filter(|_| may_speed_up).unwrap_or(0),
+        timeout: cx.timeout(me, Wait::Path),
     }
-    is_drained
 }
 
 /// Sends this node's new numbers to others.

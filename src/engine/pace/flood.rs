@@ -5,8 +5,8 @@
 //! number of keys, and not the number of writes. Sync carries the entries, which takes a while if
 //! they are many; the keys that are written most often are sent ahead of them.
 //!
-//! Once a member has caught up, the interval halves with each cut until rumors take over.
-//! If the flood returns immediately, the next attempt backs off.
+//! Acknowledgements set the interval. It halves when a member has received a cut, and doubles when
+//! all members are late with one. Below its minimum, rumors take over again.
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
@@ -20,20 +20,12 @@ use crate::time::Time;
 /// with acknowledgements of its own; a stream carries that more cheaply.
 pub(in crate::engine) const WAITING_BYTES_MAX: usize = 64 * 1024;
 
-/// Time until the first cut of a flood: the step of the runtime's timers. It doubles with each cut,
-/// so that the last writes of a burst wait about as long as the burst has lasted.
+/// Time until the first cut of a flood: the step of the runtime's timers.
 const CUT_INTERVAL_MIN: Duration = Duration::from_millis(1);
 
 /// Maximum time between two cuts. Each write may be this much later, so it is well below the
 /// default gossip interval.
 const CUT_INTERVAL_MAX: Duration = Duration::from_millis(100);
-
-/// A flood that begins this soon after a recovery continues the previous flood.
-const RELAPSE_TIME: Duration = CUT_INTERVAL_MAX.saturating_mul(2);
-
-/// Maximum backoff between two attempts to recover. An attempt takes about [`CUT_INTERVAL_MAX`], so
-/// a writer that stays too fast spends 5% of its time on them.
-const BACKOFF_MAX: Duration = Duration::from_secs(2);
 
 /// Overwritten or deleted writes per second from which cuts continue without congestion. Only a
 /// tight loop reaches it, and rumors would turn its writes into work and tombstones everywhere.
@@ -43,6 +35,21 @@ const TIGHT_LOOP_RATE: f64 = 50e3;
 /// them would bring back the work that the cuts save.
 const AHEAD_MAX: usize = 32;
 
+/// The state of the writes when a cut is due.
+#[derive(Clone, Copy, Debug)]
+pub(in crate::engine) struct Cut {
+    /// Total bytes that the application has written.
+    pub written: u64,
+    /// Number of writes since the last cut.
+    pub writes: u64,
+    pub last_seq: u64,
+    /// The sequence number up to which the fastest member has all entries. 0 if cuts must not
+    /// become more frequent.
+    pub acknowledged: u64,
+    /// Time until an acknowledgement arrives if nothing is queued.
+    pub timeout: Duration,
+}
+
 /// Whether there is a flood, and the keys of the last cut that may be sent ahead.
 #[derive(Debug, Default)]
 pub(in crate::engine) struct Flood {
@@ -50,14 +57,8 @@ pub(in crate::engine) struct Flood {
     next_cut: Option<Time>,
     /// Time from the last cut to the next.
     interval: Duration,
-    /// When the flood began, not counting relapses.
-    began: Time,
-    /// Earliest time for the next attempt to recover.
-    retry_at: Time,
-    /// Until this time, a new flood is a relapse.
-    relapse_until: Time,
-    /// See [`Flood::backlog_end`]. `None` without rumors.
-    backlog_end: Option<u64>,
+    /// The last sequence number of the cut that is being timed, and when it is late.
+    timed: (u64, Time),
     /// No cut at all is due, so that members catch up for a proof of delivery.
     is_held: bool,
     /// The same for good, because a leaving node is handing off its entries.
@@ -73,38 +74,12 @@ pub(in crate::engine) struct Flood {
 
 impl Flood {
     /// Notes that entries are too many for rumors. `written`: bytes that hosts have written in all.
-    /// `backlog_end`: the last sequence number that rumors have skipped.
-    pub(in crate::engine) fn begin(&mut self, now: Time, written: u64, backlog_end: Option<u64>) {
-        if self.next_cut.is_some() {
-            return;
+    pub(in crate::engine) fn begin(&mut self, now: Time, written: u64) {
+        if self.next_cut.is_none() {
+            // The entries that have caused the flood are late already.
+            self.timed = (u64::MAX, now);
+            self.plan_cut(now, CUT_INTERVAL_MIN, written);
         }
-        if now >= self.relapse_until {
-            self.began = now;
-        }
-        let age = now.since(self.began);
-        self.retry_at = now + age.min(BACKOFF_MAX);
-        self.backlog_end = backlog_end;
-        self.plan_cut(now, age.clamp(CUT_INTERVAL_MIN, CUT_INTERVAL_MAX), written);
-    }
-
-    /// The sequence number up to which a member must hold all entries for the flood to end.
-    pub(in crate::engine) fn backlog_end(&self) -> Option<u64> {
-        self.next_cut.and(self.backlog_end)
-    }
-
-    /// Moves [`Flood::backlog_end`] to the latest write, `seq`, during the backoff, or if members
-    /// take too long to reach it. A member that is a second behind reaches every number eventually,
-    /// but has not caught up. `timeout`: time that a transfer needs without any queue.
-    pub(in crate::engine) fn extend_backlog(&mut self, now: Time, seq: u64, timeout: Duration) {
-        if self.is_backing_off(now) || now >= self.retry_at + CUT_INTERVAL_MAX + timeout {
-            self.backlog_end = Some(seq);
-            self.retry_at = self.retry_at.max(now);
-        }
-    }
-
-    /// Whether it is too early for another attempt to recover.
-    pub(in crate::engine) fn is_backing_off(&self, now: Time) -> bool {
-        now < self.retry_at
     }
 
     fn plan_cut(&mut self, now: Time, interval: Duration, written: u64) {
@@ -131,36 +106,33 @@ impl Flood {
         self.is_held_forever = true;
     }
 
-    /// Notes that a cut begins. `writes`: number of writes since the last cut. `is_drained`: a
-    /// member has reached [`Flood::backlog_end`].
-    ///
-    /// The flood also ends if the application has slowed down. Only the longest interval shows
-    /// that, because a busy application may pause for a shorter time.
-    pub(in crate::engine) fn on_cut(
-        &mut self,
-        now: Time,
-        written: u64,
-        writes: u64,
-        is_drained: bool,
-    ) {
-        // The last cut's keys estimate how many of the new writes remain.
-        let coalesced = writes.saturating_sub(self.keys) as f64;
-        let is_tight_loop = coalesced >= TIGHT_LOOP_RATE * self.interval.as_secs_f64();
+    /// Forgets the keys of the last cut, because the next cut begins.
+    pub(in crate::engine) fn clear_keys(&mut self) {
         (self.keys, self.writes) = (0, 0);
         self.busiest.clear();
-        if self.next_cut.take_if(|at| *at <= now).is_none() {
-            return;
-        }
-        if is_drained && !is_tight_loop {
-            // Rumors that directly followed a large cut would queue behind it, and relapse.
-            if self.interval > CUT_INTERVAL_MIN {
-                self.plan_cut(now, self.interval / 2, written);
-            }
-            self.relapse_until = now + RELAPSE_TIME;
-        } else if self.interval < CUT_INTERVAL_MAX
-            || written - self.written >= WAITING_BYTES_MAX as u64
-        {
-            self.plan_cut(now, CUT_INTERVAL_MAX.min(2 * self.interval), written);
+    }
+
+    /// Plans the cut after the one that is due, or ends the flood.
+    pub(in crate::engine) fn on_cut_due(&mut self, now: Time, cut: Cut) {
+        // The last cut's keys estimate how many of the new writes remain.
+        let coalesced = cut.writes.saturating_sub(self.keys) as f64;
+        let is_tight_loop = coalesced >= TIGHT_LOOP_RATE * self.interval.as_secs_f64();
+        let (awaited, deadline) = self.timed;
+        let interval = if cut.acknowledged >= awaited && !is_tight_loop {
+            self.interval / 2
+        } else if now >= deadline || is_tight_loop {
+            CUT_INTERVAL_MAX.min(2 * self.interval)
+        } else {
+            return self.plan_cut(now, self.interval, cut.written);
+        };
+        self.timed = (cut.last_seq, now + cut.timeout);
+        // Only the longest interval shows this, because a busy application may pause briefly.
+        let has_slowed_down = self.interval == CUT_INTERVAL_MAX
+            && cut.written - self.written < WAITING_BYTES_MAX as u64;
+        if interval < CUT_INTERVAL_MIN || has_slowed_down {
+            self.next_cut = None;
+        } else {
+            self.plan_cut(now, interval, cut.written);
         }
     }
 

@@ -48,7 +48,7 @@ const ACK_DELAY_STEP: Duration = Duration::from_millis(1);
 pub(in crate::engine) struct LoadMeter {
     owner: LifeId,
     /// Weighted changes of the owner, and the time of the first change.
-    changes: (f32, Time),
+    changes: (u32, Time),
     /// Time of the last change.
     changed: Time,
     high_until: Time,
@@ -80,19 +80,18 @@ impl LoadMeter {
             return;
         }
         if now.since(self.changes.1) > CHANGES_TIME + lag * HOPS {
-            self.changes = (0.0, now);
+            self.changes = (0, now);
         }
         if !self.is_high(now) {
             self.return_time = Duration::ZERO;
         }
-        self.changes.0 += if self.is_strained(now) {
-            // A node that lacks processor time has load with fewer rumors.
-            (lag.div_duration_f32(LAG_STEP) as u32).clamp(1, WEIGHT_MAX) as f32
-        } else {
-            (peers as f32 / tuning.load_peers as f32).min(1.0)
-        };
+        // A node that is short of CPU time starts batching after fewer rumors.
+        let weight = (lag.div_duration_f32(LAG_STEP) as u32).clamp(1, WEIGHT_MAX);
+        self.changes.0 = self.changes.0.saturating_add(weight);
         self.changed = now;
-        if self.changes.0 >= tuning.load_changes as f32 {
+        // The rumors that caused the strain count fully too, so batching starts at its first sign.
+        let share = if self.is_strained(now) { 1.0 } else { tuning.load_share(peers) };
+        if self.changes.0 as f32 * share >= tuning.load_changes as f32 {
             self.high_until = self.high_until.max(now + LOAD_KEPT);
         }
     }
@@ -164,7 +163,7 @@ impl LoadMeter {
         if self.is_high(now) || now.since(self.changes.1) > CHANGES_TIME {
             0
         } else {
-            self.changes.0 as u32
+            self.changes.0
         }
     }
 
@@ -198,6 +197,18 @@ impl LoadMeter {
 mod tests {
     use super::*;
     use crate::engine::testing::START;
+
+    #[test]
+    fn first_sign_of_strain_starts_batching_for_writers_that_are_already_busy() {
+        let mut meter = LoadMeter::default();
+        let tuning = Tuning::default();
+        for n in 0..100 {
+            meter.note(START, LifeId(1 + n % 3), 8, Duration::ZERO, &tuning);
+        }
+        assert!(!meter.is_high(START));
+        meter.note(START, LifeId(4), 8, LAG_STEP, &tuning);
+        assert!(meter.is_high(START));
+    }
 
     #[test]
     fn load_needs_several_fast_owners_and_ends() {

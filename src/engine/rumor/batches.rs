@@ -23,8 +23,8 @@ use crate::time::Time;
 use crate::wire::frame::{Batch, Segments, kind};
 use crate::wire::segment;
 
-/// Minimum time between two batches, unless the second is full. It trades the lag of entries
-/// against packets: a collector starts 100 partial batches a second at most.
+/// Minimum time between two batches in a large cluster, unless the second is full. A batch costs a
+/// packet per member, so a smaller cluster waits proportionally less.
 const GATHER_TIME: Duration = Duration::from_millis(10);
 
 /// Maximum of that time, well below the timeout of a flight.
@@ -155,9 +155,10 @@ impl BatchRumors {
         let room = rumor_room(cx);
         // Members that are busy would only queue smaller batches.
         let hop_time = cx.pace.load.ack_delay().max(cx.pace.health.lag());
+        let gather = GATHER_TIME.mul_f32(cx.tuning.load_share(cx.members.peer_count()));
         self.due = loop {
             let may_wait = self.collector.items().all(|item| is_version(&item.bytes));
-            let gather_min = if may_wait { GATHER_TIME_MAX } else { GATHER_TIME };
+            let gather_min = if may_wait { GATHER_TIME_MAX } else { gather };
             let due = self.collector.due(room, hop_time.clamp(gather_min, GATHER_TIME_MAX));
             if due > cx.now {
                 break due;

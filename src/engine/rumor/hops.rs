@@ -20,7 +20,7 @@ use crate::engine::context::Context;
 use crate::engine::link::outbox::Target;
 use crate::engine::rumor::budget::Budget;
 use crate::engine::rumor::collector::Choice;
-use crate::engine::rumor::policy::{BRANCH_TRIES, Kind, POLICIES, Policy, Submission};
+use crate::engine::rumor::policy::{BRANCH_TRIES, Kind, POLICIES, Policy, Submission, copy_cost};
 use crate::engine::rumor::tree::{self, Branch, Shape, TREE_FANOUT};
 use crate::model::{LifeId, MemberStatus, RingRange};
 use crate::time::Time;
@@ -217,7 +217,7 @@ impl Hops {
                 cx.members.claim(*peer).is_some_and(|c| !c.status.is_accused())
             });
         }
-        let cost = payload.size() * parts.len();
+        let cost = copy_cost(cx, payload.size()) * parts.len();
         if !parts.is_empty() && !self.lane(kind).budget.spend(cx.now, owner, cost) {
             cx.counters.rumors_held_back += 1;
             return None;

@@ -18,11 +18,10 @@ pub(super) fn is_strained(cx: &Context) -> bool {
     cx.pace.load.is_strained(cx.now) || cx.members.peer_count() >= cx.tuning.load_peers
 }
 
-/// Notes that this node has more entries to send than rumors can carry. `backlog_end`: the last
-/// sequence number that rumors have skipped.
-pub(super) fn note_flood(cx: &mut Context, backlog_end: Option<u64>) {
+/// Notes that this node has more entries to send than rumors can carry.
+pub(super) fn note_flood(cx: &mut Context) {
     if cx.is_staying() {
-        cx.pace.flood.begin(cx.now, cx.store.written_bytes(), backlog_end);
+        cx.pace.flood.begin(cx.now, cx.store.written_bytes());
         cx.timers.set(Timer::Cut, cx.pace.flood.next_cut().unwrap_or(Time::NEVER));
     }
 }

@@ -16,7 +16,7 @@ use crate::engine::rumor::entries::{self, News};
 use crate::engine::rumor::hops::{Hops, Payload};
 use crate::engine::rumor::meters;
 use crate::engine::rumor::policy::{COALESCE_TIME, Kind, rumor_room};
-use crate::engine::rumor::push::Span;
+use crate::engine::rumor::push::{self, Span};
 use crate::engine::rumor::route::{self, Route, Stage};
 use crate::engine::rumor::tree::Branch;
 use crate::engine::rumor::versions;
@@ -99,9 +99,7 @@ impl OwnEntries {
         if self.due == Time::NEVER {
             let is_dense = self.counted_until > cx.now + COALESCE_TIME;
             let is_contended = contention(cx) > 1 || batches::are_on(cx);
-            // On a long path, the pause adds little to the latency.
-            let is_far = cx.members.usual_rtt(cx.me()).is_some_and(|rtt| rtt >= HOP_MIN);
-            let coalesces = is_dense || is_contended || is_far || cx.pushes.is_queueing(cx.now);
+            let coalesces = is_dense || is_contended || is_far(cx) || cx.pushes.is_queueing(cx.now);
             self.due = if coalesces { self.last + pause(cx) } else { cx.now };
         }
         // The busy keys of a flood do not wait for a flight.
@@ -140,8 +138,9 @@ impl OwnEntries {
         }
         // A burst of each of many owners would fill all queues before batches begin.
         let changes = contention(cx);
+        let size = self.segment_size(cx);
         for _ in 0..(SEGMENTS_MAX >> changes.saturating_sub(1).min(SEGMENTS_MAX.ilog2())) {
-            if !self.send_next(cx, ways) {
+            if !self.send_next(cx, ways, size) {
                 return;
             }
         }
@@ -150,8 +149,28 @@ impl OwnEntries {
         }
     }
 
-    /// Sends the next segment. Returns false if nothing is left to send now.
-    fn send_next(&mut self, cx: &mut Context, ways: &mut Ways<'_>) -> bool {
+    /// Maximum bytes per segment. A lone, steady writer's entries share one fragmented rumor, which
+    /// each receiver applies and acknowledges once. The budget does not limit fragments, so any
+    /// sign of overload means single datagrams.
+    fn segment_size(&self, cx: &Context) -> usize {
+        let is_steady = cx.now < self.started + HOP_MIN;
+        let is_lone = cx.pace.load.recent_changes(cx.now) <= 1 && !batches::are_on(cx);
+        let is_overloaded = || {
+            let waiting = cx.members.local().log.missing_bytes(&self.held(), WAITING_BYTES_MAX);
+            waiting >= WAITING_BYTES_MAX
+                || cx.pace.flood.next_cut().is_some()
+                || cx.pushes.is_queueing(cx.now)
+                || cx.pushes.available() == 0
+        };
+        if is_steady && is_lone && !is_far(cx) && !is_overloaded() {
+            push::SEGMENT_MAX
+        } else {
+            rumor_room(cx)
+        }
+    }
+
+    /// Sends the next segment of up to `size` bytes. Returns false if nothing is left to send now.
+    fn send_next(&mut self, cx: &mut Context, ways: &mut Ways<'_>, size: usize) -> bool {
         let (me, room) = (cx.me(), rumor_room(cx));
         let end = cx.members.local().log.held().watermark;
         let (is_silent, held) = (!is_spreading(cx), self.held());
@@ -174,13 +193,13 @@ impl OwnEntries {
                 cuts: false,
                 is_observer: false,
             };
-            cx.members.local().log.segment_for(me, receiver, room, cx.now)
+            cx.members.local().log.segment_for(me, receiver, size, cx.now)
         };
         let Some((segment, to)) = next else {
             self.sent = end;
             // Without rumors nothing else shows that hosts are too fast.
             if is_silent && cx.members.local().log.has_surplus() {
-                meters::note_flood(cx, None);
+                meters::note_flood(cx);
             }
             return false;
         };
@@ -279,7 +298,7 @@ impl OwnEntries {
         self.send_busy(cx, ways);
         self.sent = waiting.to;
         entries::announce(cx, ways.hops, (cx.me(), self.sent), Branch::Root);
-        meters::note_flood(cx, Some(self.sent));
+        meters::note_flood(cx);
     }
 
     /// Sends the busy keys of the last cut ahead, unless rumors have sent them.
@@ -293,6 +312,11 @@ impl OwnEntries {
 /// Whether this node sends its entries as rumors.
 fn is_spreading(cx: &Context) -> bool {
     cx.settings.rumors && cx.members.peer_count() > 0 && cx.is_active()
+}
+
+/// Whether the RTT dominates the latency, so that a short pause or extra CPU time hardly matters.
+fn is_far(cx: &Context) -> bool {
+    cx.members.usual_rtt(cx.me()).is_some_and(|rtt| rtt >= HOP_MIN)
 }
 
 /// How many other owners have just written, if the cluster may not keep up with them.

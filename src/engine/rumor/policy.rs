@@ -36,6 +36,12 @@ pub(super) fn rumor_room(cx: &Context) -> usize {
     cx.outbox.room().saturating_sub(RUMOR_HEAD_BYTES).min(RUMOR_BYTES_MAX)
 }
 
+/// Tokens that one copy of `bytes` costs. The budget is sized for [`TREE_FANOUT`] receivers, so
+/// copies cost more in a smaller cluster. A lone peer would otherwise get four times the burst.
+pub(super) fn copy_cost(cx: &Context, bytes: usize) -> usize {
+    bytes * TREE_FANOUT / cx.members.peer_count().clamp(1, TREE_FANOUT)
+}
+
 /// Declares each kind with its policy, so that neither can lack the other.
 macro_rules! kinds {
     ($($kind:ident: $policy:ident,)*) => {

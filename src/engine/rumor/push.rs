@@ -7,7 +7,7 @@ use crate::engine::link::outbox::Target;
 use crate::engine::link::pushes::Push;
 use crate::engine::members::distance::RTT_UNMEASURED;
 use crate::engine::pace::timeouts::Wait;
-use crate::engine::rumor::policy::RUMOR_HEAD_BYTES;
+use crate::engine::rumor::policy::{RUMOR_HEAD_BYTES, copy_cost};
 use crate::engine::sync::{self, SharedEncoding};
 use crate::model::LifeId;
 use crate::wire::frame::{Announcement, FRAGMENTED_MAX, FragmentNack, Frame, kind};
@@ -103,7 +103,7 @@ pub(super) fn track(
     let rtt = cx.members.rtt(peer);
     let due = cx.now + rtt.unwrap_or(RTT_UNMEASURED) * round_trips;
     let is_datagram = round_trips == 1 && fragments.is_none();
-    let tokens = if is_datagram { bytes + RUMOR_HEAD_BYTES } else { 0 };
+    let tokens = if is_datagram { copy_cost(cx, bytes + RUMOR_HEAD_BYTES) } else { 0 };
     let is_timed = rtt.is_some();
     let push = Push { after, bytes, tokens, due, is_timed, is_retried: false, fragments };
     cx.pushes.add((peer, owner, to), push);

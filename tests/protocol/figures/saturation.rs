@@ -136,7 +136,7 @@ fn busy_key_passes_a_flood_of_others() {
     figures::check(1, |seed, figures| {
         let mut world = saturable(seed, 3, 800e3);
         let load = Loop { writers: 1, sets: 100, keys: 10_000, is_churn: false, busy_keys: 1 };
-        figures.below("lag", load.run(&mut world, 2 * SECOND).lag, SECOND / 2);
+        figures.below("lag", load.run(&mut world, 2 * SECOND).lag, 150 * MS);
         recovery(&mut world, seed);
     });
 }
