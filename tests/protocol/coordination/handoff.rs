@@ -72,6 +72,17 @@ fn writes_right_before_leaving_reach_all_members() {
     }
 }
 
+#[test]
+fn journal_entry_is_flushed_without_any_shared_value() {
+    let mut world = settled(0, 3, |s| s.leave_timeout = 30 * SECOND);
+    // Without TCP, the transfer takes more round trips than the departure.
+    (0..3).for_each(|node| world.nodes[node].tcp_blocked = true);
+    world.append(2, 1000, 1_000_000).unwrap();
+    assert!(leave(&mut world, &[2]).0);
+    world.run(10 * SECOND);
+    assert_eq!(world.nodes[0].store.read_journal(world.now, "m2", JOURNAL, 0, 10).len(), 1);
+}
+
 /// The list is long enough that its changes are batched, and that it needs a slow stream.
 #[test]
 fn bans_right_before_leaving_reach_all_members() {

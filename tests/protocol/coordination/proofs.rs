@@ -6,6 +6,7 @@ use std::time::Duration;
 use cluster_gossip::engine::Outcome;
 use cluster_gossip::error::Status;
 use cluster_gossip::model::Holders;
+use gossip_sim::checks;
 use gossip_sim::checks::journals::JOURNAL;
 use gossip_sim::checks::proofs::Written;
 use gossip_sim::run::{MS, SECOND, at_rest, converge, must, seeds};
@@ -300,4 +301,17 @@ fn explanation_names_a_node_that_is_not_synced() {
         engine.explain_delivery(1)
     });
     assert!(explained.as_ref().is_some_and(|text| text.contains("not synced")), "{explained:?}");
+}
+
+/// On a long path, many writes happen between a probe and its answer.
+#[test]
+fn answer_to_a_probe_proves_nothing_about_later_writes() {
+    let latency = Latency::constant(80 * MS);
+    let mut world = at_rest(0, Network { latency, ..Network::default() }, 2);
+    for n in 0..100 {
+        world.set(0, "k", &[n], None);
+        world.run(70 * MS);
+        must(0, checks::offsets(&world, &[0], true));
+        world.run(360 * MS);
+    }
 }

@@ -394,6 +394,21 @@ fn voters_of_a_former_roster_count_until_they_have_followed() {
 }
 
 #[test]
+fn member_that_merges_without_most_of_its_former_roster_is_excluded() {
+    for seed in seeds(2) {
+        let mut cluster = Cluster::new(seed, 1, RosterRule::Majority);
+        let founder = cluster.join(&[], |_| ());
+        (0..3).for_each(|_| _ = cluster.join(&[founder], |_| ()));
+        cluster.run(6 * SECOND);
+        cluster.world.partition(&[2, 3, 4]);
+        let bridge = Start { id: "bridge".to_owned(), ..cluster.start(&[0, founder]) };
+        cluster.world.spawn(bridge, |_| ());
+        cluster.run(30 * SECOND);
+        cluster.assert_excluded(founder, "of 5 members");
+    }
+}
+
+#[test]
 fn rejecting_firewall_splits_a_roster_unless_it_is_strict() {
     for (seed, rule) in seeds(2)
         .into_iter()

@@ -1,7 +1,9 @@
 //! Deletes, expiry, and resets after tombstones were collected.
 
 use cluster_gossip::time::Time;
+use cluster_gossip::wire::segment::SegmentHead;
 use gossip_sim::checks;
+use gossip_sim::faults::forge::{Forger, segment};
 use gossip_sim::run::{MS, SECOND, cluster, converge, must, seeds};
 use gossip_sim::world::{Latency, Network, World};
 use rand::Rng;
@@ -204,4 +206,21 @@ fn reset_is_not_served_by_member_behind_floor() {
     world.heal();
     converge(&mut world, seed, 60 * SECOND);
     settled(&mut world, seed);
+}
+
+#[test]
+fn late_copy_does_not_restore_an_entry_whose_tombstone_was_collected() {
+    let mut world = World::new(0, Network::default());
+    world.base.tombstone_grace = 300 * MS;
+    cluster(&mut world, 3);
+    let seq = world.set(0, "gone", b"v", None).unwrap();
+    converge(&mut world, 0, 10 * SECOND);
+    world.delete(0, "gone");
+    world.run(10 * SECOND);
+    let owner = world.nodes[0].nonce;
+    assert!(world.nodes[1].store.entry("gone", owner).is_none(), "the tombstone remains");
+    let head = SegmentHead { owner, reset: false, floor: 0, from: seq - 1, to: seq, end: 0 };
+    Forger::member(&world, 2).send(&mut world, 1, &[segment(head, &[(seq, "gone", b"v")])]);
+    world.run(10 * MS);
+    assert!(world.nodes[1].store.entry("gone", owner).is_none());
 }

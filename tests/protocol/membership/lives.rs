@@ -34,6 +34,7 @@ fn restart_replaces_former_life_at_any_clock() {
     world.set(second, "k", b"second life", None);
     converge(&mut world, 9, 20 * SECOND);
     assert!(world.nodes[0].store.members.by_id("again").unwrap().life.generation > generation);
+    assert!(world.nodes[0].store.entry("k", world.nodes[first].nonce).is_none());
     must(9, checks::order(&mut world));
 }
 

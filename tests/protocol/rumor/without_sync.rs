@@ -13,6 +13,7 @@ fn with_rare_gossip(seed: u64, members: usize) -> World {
     let mut world = World::new(seed, Network::default());
     world.base.gossip_interval = 10 * SECOND;
     world.tuning.load_peers = 1; // Batches without strain, as in a large cluster.
+    world.tuning.fanout_max = 4; // A flat tree has no branches to take over.
     cluster(&mut world, members);
     converge(&mut world, seed, 60 * SECOND);
     world.run(10 * SECOND);
