@@ -145,6 +145,7 @@ def parse() -> argparse.Namespace:
     add("--seconds", type=at_least(1), default=4, help="duration of a round; default: 4")
     add("--rounds", type=at_least(1), default=1, help="fresh clusters per result; default: 1")
     add("--library", type=Path, action="append", metavar="FOLDER", help="repeatable: our builds")
+    add("--no-servers", action="store_true", help="skips Redis and NATS, such as for profiling")
     options = parser.parse_intermixed_args()
     try:
         options.cases = {text: parse_case(text) for text in options.cases or CASES}
@@ -180,7 +181,8 @@ def measure(cluster: Cluster, case: Case, seconds: int) -> list[float]:
 def compare(name: str, case: Case, options: argparse.Namespace) -> None:
     servers = ("Redis", "NATS") if case.measure is writes else ("NATS",)
     compared = systems.ours(options.library)
-    compared += [peer for peer in systems.PEERS if peer.name in servers]
+    if not options.no_servers:
+        compared += [peer for peer in systems.PEERS if peer.name in servers]
     rounds: dict[str, list[list[float]]] = {system.name: [] for system in compared}
     for system in compared * options.rounds:
         link = links.link(case.rtt_ms, 0, 0)

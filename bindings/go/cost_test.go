@@ -48,3 +48,18 @@ func BenchmarkBurst(b *testing.B) {
 		b.StopTimer()
 	})
 }
+
+// The cost of one request and its reply, at both nodes together.
+func BenchmarkRequest(b *testing.B) {
+	caller, server := pair(b)
+	ctx := patient(b)
+	echo := func(request cg.Change) (cg.Value, error) { return request.Value, nil }
+	must(b, server.OnRequest(ctx, "t", echo))
+	must(b, server.WaitListening(ctx))
+	must(b, caller.WaitSynced(ctx))
+	b.ReportAllocs()
+	for b.Loop() {
+		_, err := caller.Request(ctx, cg.ToAny(), "t", cg.Int(1))
+		must(b, err)
+	}
+}

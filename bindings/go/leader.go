@@ -145,7 +145,7 @@ func (n *Node) awaitTerm(ctx context.Context, id watchID, timeout time.Duration)
 		ctx, cancel = context.WithTimeout(ctx, timeout)
 		defer cancel()
 	}
-	err = n.poll(ctx, id, func(flags uint32) (err error) {
+	err = n.poll(ctx, id, sharedEvents, func(flags uint32) (err error) {
 		term, err = gossip_term_wait(id, flags, 0)
 		return err
 	})

@@ -219,7 +219,11 @@ func ask[T any](ctx context.Context, n *Node, to To, request Entry,
 		return none, err
 	}
 	defer id.free()
-	if _, err = n.wait(ctx, id, 0); err != nil && !errors.Is(err, context.DeadlineExceeded) {
+	err = n.poll(ctx, id, n.queues.subscribe, func(flags uint32) error {
+		_, err := id.look(flags)
+		return err
+	})
+	if err != nil && !errors.Is(err, context.DeadlineExceeded) {
 		return none, err
 	}
 	return read(id)

@@ -38,11 +38,11 @@ func (s subID) end() {
 	gossip_unsubscribe_nowait(s)
 }
 
-// takeTags waits for events, and passes the tag of each to a function. With the last event of a
-// subscription, it also passes the reason for that end.
-func (q queueID) takeTags(each func(tag uint64, end error)) Status {
+// takeTags waits for events, forever if the timeout is negative, and passes the tag of each to a
+// function. With the last event of a subscription, it also passes the reason for that end.
+func (q queueID) takeTags(timeoutMs C.int32_t, each func(tag uint64, end error)) Status {
 	var events *C.gossip_events
-	if status := C.gossip_queue_take(q.c(), batch, -1, &events); status != C.GOSSIP_OK {
+	if status := C.gossip_queue_take(q.c(), batch, timeoutMs, &events); status != C.GOSSIP_OK {
 		return Status(status)
 	}
 	defer C.gossip_events_free(events)

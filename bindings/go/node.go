@@ -24,6 +24,7 @@ type Node struct {
 	closing atomic.Bool
 	leaving atomic.Bool
 	loops   *loops
+	queues  *requestQueues
 	cleanup runtime.Cleanup
 }
 

@@ -123,7 +123,7 @@ func OpenText(settings string) (*Node, error) {
 }
 
 func adopt(id nodeID) (*Node, error) {
-	n := &Node{id: id, loops: &loops{}}
+	n := &Node{id: id, loops: &loops{}, queues: &requestQueues{}}
 	self, err := n.id.self()
 	if err != nil {
 		_ = gossip_close(id)
@@ -131,5 +131,6 @@ func adopt(id nodeID) (*Node, error) {
 	}
 	n.member = self.ID
 	n.cleanup = runtime.AddCleanup(n, nodeID.abandon, n.id)
+	runtime.AddCleanup(n, (*requestQueues).close, n.queues)
 	return n, nil
 }

@@ -169,3 +169,51 @@ func TestDescriptorsAreLimitedAndFreed(t *testing.T) {
 	})
 	runtime.KeepAlive(node)
 }
+
+func TestRequestsReusePollersUntilTheirNodeCloses(t *testing.T) {
+	node := withoutPollers(t)
+	requests := listen(t, node, node, cg.ListenOptions{Replies: true})
+	ctx := patient(t)
+	results := make(chan error)
+	const pooled = 2
+	const concurrent = pooled + 1
+	start := func(ctx context.Context) []cg.Change {
+		for range concurrent {
+			go func() {
+				_, err := node.Request(ctx, cg.ToAny(), "t", cg.Int(1))
+				results <- err
+			}()
+		}
+		until(t, "all requests wait", func() bool {
+			return goroutines("(*requestQueue).next(") == pooled && goroutines("(*waiter).next(") > 0
+		})
+		if count := cg.Pollers(); count != pooled+1 {
+			t.Fatalf("the requests and their listener have %d pollers", count)
+		}
+		return collect(t, requests, concurrent)
+	}
+
+	canceled, cancel := context.WithCancel(ctx)
+	start(canceled)
+	cancel()
+	for range concurrent {
+		if err := <-results; !errors.Is(err, context.Canceled) {
+			t.Errorf("a canceled request returns %v", err)
+		}
+	}
+	for _, request := range start(ctx) {
+		must(t, node.Reply(request, nil))
+		must(t, <-results)
+	}
+	start(ctx)
+	must(t, node.Kill())
+	for range concurrent {
+		if err := <-results; err == nil || ctx.Err() != nil {
+			t.Errorf("a request of a closed node returns %v", err)
+		}
+	}
+	must(t, requests.Close())
+	if count := cg.Pollers(); count != 0 {
+		t.Errorf("%d pollers are left", count)
+	}
+}

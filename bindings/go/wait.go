@@ -72,18 +72,31 @@ func (n *Node) await(ctx context.Context, wait int32, number uint64) error {
 
 // wait waits until a watch has a result.
 func (n *Node) wait(ctx context.Context, id watchID, flags uint32) (entry Entry, err error) {
-	err = n.poll(ctx, id, func(more uint32) (err error) {
+	err = n.poll(ctx, id, sharedEvents, func(more uint32) (err error) {
 		entry, err = id.look(flags | more)
 		return err
 	})
 	return entry, err
 }
 
+// watchEvents wakes a goroutine that waits for a watch.
+type watchEvents interface {
+	// next waits for an event, and may return early. An error means that the wait must stop.
+	next(ctx context.Context) error
+	close()
+}
+
+// sharedEvents subscribes the queue that all waiters share to a watch.
+func sharedEvents(id watchID) (watchEvents, error) {
+	return id.waiter(eventsWait)
+}
+
 // poll looks at a watch until it has a result: at once, and after each of its events. Every wait of
 // this package is one of these.
-func (n *Node) poll(ctx context.Context, id watchID, look func(flags uint32) error) error {
+func (n *Node) poll(ctx context.Context, id watchID, subscribe func(watchID) (watchEvents, error),
+	look func(flags uint32) error) error {
 	defer runtime.KeepAlive(n)
-	var events *waiter
+	var events watchEvents
 	stop := contextError(ctx)
 	for stop == nil {
 		if err := look(watchBrief); !errors.Is(err, ErrTimeout) {
@@ -91,7 +104,7 @@ func (n *Node) poll(ctx context.Context, id watchID, look func(flags uint32) err
 		}
 		if events != nil {
 			stop = events.next(ctx)
-		} else if events, stop = id.waiter(eventsWait); stop == nil {
+		} else if events, stop = subscribe(id); stop == nil {
 			// Made this late, because many waits end at their first look.
 			defer events.close()
 		}
@@ -170,6 +183,7 @@ func (n *Node) end(leave bool) (err error) {
 			// had left, was banned or has failed.
 			_ = n.Leave(context.Background())
 		}
+		n.queues.close()
 		if err = gossip_close(n.id); err != nil {
 			err = fmt.Errorf("closing node %s: %w", n.member, err)
 		}

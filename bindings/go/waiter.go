@@ -63,7 +63,7 @@ func (w *waiter) close() {
 // wakeAll wakes waiters until the queue is freed.
 func wakeAll(queue queueID) {
 	for status := statusOK; status != ErrClosed; {
-		if status = queue.takeTags(wake); status != statusOK && status != ErrClosed {
+		if status = queue.takeTags(-1, wake); status != statusOK && status != ErrClosed {
 			time.Sleep(memoryPause)
 		}
 	}
