@@ -47,6 +47,12 @@ def test_write_only_manager_reaches_a_server_in_the_same_process() -> None:
     until("the listener has ended with its node", lambda: not manager.thread.is_alive())
 
 
+def test_write_only_manager_initializes_without_a_server() -> None:
+    with Node(bind="127.0.0.1:0") as node:
+        GossipManager(node=node, write_only=True).initialize()
+        assert not node.listeners("python-socketio:socketio")
+
+
 def test_threaded_manager_follows_a_closed_node_until_shutdown(caplog) -> None:
     settings = {"cluster": "reopened", "bind": "127.0.0.1:0"}
     manager, emitter = GossipManager(**settings), GossipManager(**settings, write_only=True)

@@ -142,7 +142,7 @@ class GossipManager(_Manager, PubSubManager):  # type: ignore[misc]
 
     def initialize(self) -> None:
         """Starts listening, unless the manager already listens or is write-only."""
-        mode = self.server.async_mode
+        mode = "threading" if self.write_only and self.server is None else self.server.async_mode
         if mode != "threading" and not _green.is_patched():
             raise RuntimeError(f"GossipManager requires monkey patching to work with {mode}")
         with setup_lock():
