@@ -351,7 +351,9 @@ def test_celery_finishes_its_task_before_the_successor_starts(site: Site, script
     (site.folder / "tasks.py").write_text(TASKS)
     (site.folder / "queue").mkdir()
     site.start(f"{CELERY} -A tasks call tasks.work")
-    worker, options = f"{CELERY} -A tasks worker --concurrency 2 >&2", "--quorum auto --lease 3s"
+    # With this broker, a larger pool can deadlock in Celery's shutdown: billiard 4.3 sends one stop
+    # message per entry of its process list, while another thread removes the exited processes.
+    worker, options = f"{CELERY} -A tasks worker --concurrency 1 >&2", "--quorum auto --lease 3s"
     lead = site.lead(script.format(worker), options)
     site.worker()
     processes = family(lead.pid)
