@@ -104,7 +104,7 @@ fn describe_cut(cx: &Context) -> Cut {
     let me = cx.me();
     let last_seq = cx.store.last_seq();
     let offsets = cx.members.others().filter_map(|(_, member)| member.peer.offset(me, me));
-    // Smaller cuts travel as rumors, which would flood a member that has a queue.
+    // Returning to rumors would flood a member that has a queue.
     let may_speed_up = cx.settings.rumors && !cx.pushes.is_queueing(cx.now);
     Cut {
         written: cx.store.written_bytes(),

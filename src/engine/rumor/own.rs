@@ -149,24 +149,24 @@ impl OwnEntries {
         }
     }
 
-    /// Maximum bytes per segment. A lone, steady writer's entries share one fragmented rumor, which
-    /// each receiver applies and acknowledges once. The budget does not limit fragments, so any
-    /// sign of overload means single datagrams.
+    /// Maximum bytes per segment. Entries that share a large segment are applied and acknowledged
+    /// together, which saves CPU time.
     fn segment_size(&self, cx: &Context) -> usize {
-        let is_steady = cx.now < self.started + HOP_MIN;
-        let is_lone = cx.pace.load.recent_changes(cx.now) <= 1 && !batches::are_on(cx);
-        let is_overloaded = || {
-            let waiting = cx.members.local().log.missing_bytes(&self.held(), WAITING_BYTES_MAX);
-            waiting >= WAITING_BYTES_MAX
-                || cx.pace.flood.next_cut().is_some()
-                || cx.pushes.is_queueing(cx.now)
-                || cx.pushes.available() == 0
-        };
-        if is_steady && is_lone && !is_far(cx) && !is_overloaded() {
-            push::SEGMENT_MAX
+        let is_large = if batches::are_on(cx) || is_far(cx) {
+            false
+        } else if cx.pace.flood.next_cut().is_some() {
+            // Members pull these. A burst of datagrams would cause the queue that prolongs a flood.
+            true
         } else {
-            rumor_room(cx)
-        }
+            // The budget does not limit fragments, so they need a lone writer and no overload.
+            let waiting = || cx.members.local().log.missing_bytes(&self.held(), WAITING_BYTES_MAX);
+            cx.now < self.started + HOP_MIN
+                && cx.pace.load.recent_changes(cx.now) <= 1
+                && !cx.pushes.is_queueing(cx.now)
+                && cx.pushes.available() > 0
+                && waiting() < WAITING_BYTES_MAX
+        };
+        if is_large { push::SEGMENT_MAX } else { rumor_room(cx) }
     }
 
     /// Sends the next segment of up to `size` bytes. Returns false if nothing is left to send now.

@@ -146,6 +146,20 @@ fn steady_writer_is_fast_again_after_a_burst() {
     });
 }
 
+/// The members keep up with the steady load, but 50 ms of it at once would queue at their sockets.
+#[test]
+#[ignore = "slow"]
+fn flushes_do_not_prolong_a_write_backlog_among_busy_members() {
+    figures::check(3, |seed, figures| {
+        let mut world = network(seed, 12, LAN);
+        (1..12).for_each(|node| world.slow(node, MS / 6));
+        let load = Load { writers: 1, size: 700, rate: 1500 };
+        burst(&mut world);
+        load.run(&mut world, SECOND);
+        figures.below("p50", load.run(&mut world, SECOND / 2).p50, 5 * MS);
+    });
+}
+
 #[test]
 #[ignore = "slow"]
 fn many_writers_batch_only_under_strain() {
