@@ -212,7 +212,7 @@ type Options struct {
 	// Random string that all members share, which turns on encryption. Default: none. Allowed: at
 	// least 32 characters.
 	Secret string `gossip:"secret"`
-	// Makes sends and requests fail with GOSSIP_ERR_NOT_READY while this node is the only member.
-	// Default: false.
+	// Makes sends and requests fail with GOSSIP_ERR_NOT_READY while this node knows no member
+	// without this setting. Default: false.
 	RequirePeer bool `gossip:"require_peer"`
 }

@@ -61,8 +61,9 @@ settings! {
         /// enough. A DNS name expands to all of its addresses and is resolved again periodically. A
         /// seed without a port uses the port or range of bind, or 4711 if bind has none. Use
         /// dnssrv+NAME for SRV records, file+PATH for a file of addresses, and lan+PORT for
-        /// multicast discovery. With no seeds, the node runs as a single-node cluster until another
-        /// node joins it. A node can list itself, so all nodes can share one seed list.
+        /// multicast discovery. With no seeds and no port range in bind, the node runs as a
+        /// single-node cluster until another node joins it. A node can list itself, so all nodes
+        /// can share one seed list.
         5 seeds: Vec<String> = "", SeedList in "up to 64 seeds", Live;
 
         /// Random string that all members share, which turns on encryption. It can be a secret that
@@ -127,7 +128,7 @@ settings! {
         49 observer: bool = "off", Switch in "on off", Fixed;
 
         /// Minimum level of the log lines delivered to GOSSIP_EVENT_LOG subscriptions. The library
-        /// itself prints only warnings about data loss, on standard error. The debug
+        /// itself prints only a few urgent warnings, on standard error. The debug
         /// level adds lease grants, ballots and handoffs.
         /// The trace level logs every frame, which costs CPU time on each packet.
         42 log_level: Option<Level> = "warn",
@@ -469,8 +470,8 @@ settings! {
         /// most departed_grace.
         74 message_grace: Duration = "0ms", Time in "0ms..24h", Fixed;
 
-        /// Makes sends and requests fail with GOSSIP_ERR_NOT_READY while this node is the only
-        /// member. The framework adapters wait 15 s for another member, and then report an error.
+        /// Makes sends and requests fail with GOSSIP_ERR_NOT_READY while this node knows no member
+        /// without this setting. The framework adapters wait 15 s for one, and then report an error.
         /// Turn it on in jobs that only publish, so that a wrong secret, cluster name or seed list
         /// fails the job.
         76 require_peer: bool = "off", Switch in "on off", Fixed;

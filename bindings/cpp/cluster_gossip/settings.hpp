@@ -340,8 +340,8 @@ public:
     /// Random string that all members share, which turns on encryption. Default: none. Allowed: at
     /// least 32 characters.
     result<void> try_secret(std::string_view value) { return put("secret", setting_text(value)); }
-    /// Makes sends and requests fail with GOSSIP_ERR_NOT_READY while this node is the only member.
-    /// Default: off. Allowed: on off.
+    /// Makes sends and requests fail with GOSSIP_ERR_NOT_READY while this node knows no member
+    /// without this setting. Default: off. Allowed: on off.
     result<void> try_require_peer(bool value) { return put("require_peer", setting_text(value)); }
 
 #if CLUSTER_GOSSIP_EXCEPTIONS

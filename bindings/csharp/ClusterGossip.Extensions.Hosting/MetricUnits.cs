@@ -11,7 +11,10 @@ namespace ClusterGossip.Extensions.Hosting
     {
         private const string Prefix = "cluster_gossip_";
 
-        private static readonly string[] Flags = { "info", "state", "isolated", "keys_unenforced" };
+        private static readonly string[] Flags =
+        {
+            "info", "state", "isolated", "partitioned", "keys_unenforced", "shared_file_failing",
+        };
 
         private static readonly string[] Packets =
             { "dropped_total", "plain_received_total", "received_former_key_total" };

@@ -743,8 +743,8 @@ namespace ClusterGossip
         }
 
         /// <summary>
-        /// Makes sends and requests fail with GOSSIP_ERR_NOT_READY while this node is the only
-        /// member. Default: off. Allowed: on off.
+        /// Makes sends and requests fail with GOSSIP_ERR_NOT_READY while this node knows no member
+        /// without this setting. Default: off. Allowed: on off.
         /// </summary>
         public bool? RequirePeer
         {

@@ -322,8 +322,8 @@ export interface Settings extends LiveSettings {
    */
   messageGrace?: number | string | undefined;
   /**
-   * Makes sends and requests fail with GOSSIP_ERR_NOT_READY while this node is the only member.
-   * Default: off. Allowed: on off.
+   * Makes sends and requests fail with GOSSIP_ERR_NOT_READY while this node knows no member without
+   * this setting. Default: off. Allowed: on off.
    */
   requirePeer?: boolean | undefined;
 }

@@ -216,8 +216,8 @@ class Settings(TypedDict, total=False):
     #: Random string that all members share, which turns on encryption. Default: none. Allowed: at
     #: least 32 characters.
     secret: Optional[str]
-    #: Makes sends and requests fail with GOSSIP_ERR_NOT_READY while this node is the only member.
-    #: Default: off. Allowed: on off.
+    #: Makes sends and requests fail with GOSSIP_ERR_NOT_READY while this node knows no member
+    #: without this setting. Default: off. Allowed: on off.
     require_peer: Optional[Union[bool, str]]
 
 
