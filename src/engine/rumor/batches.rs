@@ -155,7 +155,10 @@ impl BatchRumors {
         let room = rumor_room(cx);
         // Members that are busy would only queue smaller batches.
         let hop_time = cx.pace.load.ack_delay().max(cx.pace.health.lag());
-        let gather = GATHER_TIME.mul_f32(cx.tuning.load_share(cx.members.peer_count()));
+        // Each zone's batches reach all zones, and the hop time covers only the local links.
+        let has_zones = cx.members.zones.ids().next().is_some();
+        let share = if has_zones { 1.0 } else { cx.tuning.load_share(cx.members.peer_count()) };
+        let gather = GATHER_TIME.mul_f32(share);
         self.due = loop {
             let may_wait = self.collector.items().all(|item| is_version(&item.bytes));
             let gather_min = if may_wait { GATHER_TIME_MAX } else { gather };
