@@ -28,8 +28,10 @@ pub struct Ledger {
     met_late: BTreeSet<Pair>,
     /// The first node has broadcast without knowing that the second one was already listening.
     overlooked: BTreeSet<Pair>,
-    /// The first node has seen the second one leave.
+    /// The first node has seen a member with the second node's ID leave.
     left: BTreeSet<Pair>,
+    /// It has seen that very process leave, and not only a successor with its ID.
+    exits: BTreeSet<Pair>,
     /// The senders that have filled their send buffer.
     overflowed: BTreeSet<usize>,
     /// Messages for any one listener that have arrived.
@@ -75,11 +77,12 @@ impl Ledger {
     }
 
     pub fn has_seen_exit(&self, node: usize, leaver: usize) -> bool {
-        self.left.contains(&(node, leaver))
+        self.exits.contains(&(node, leaver))
     }
 
-    pub fn on_left(&mut self, pair: Pair) {
+    pub fn on_left(&mut self, pair: Pair, is_this_instance: bool) {
         self.left.insert(pair);
+        self.exits.extend(is_this_instance.then_some(pair));
     }
 
     pub fn on_overflow(&mut self, sender: usize) {

@@ -282,7 +282,7 @@ impl Messengers {
             for other in instances {
                 let is_this_instance = world.nodes[other].nonce == member.life.nonce;
                 if has_left || member.status == MemberStatus::Left && is_this_instance {
-                    self.ledger.on_left((node, other));
+                    self.ledger.on_left((node, other), is_this_instance);
                 }
                 if !has_left {
                     self.ledger.separate((node, other));
