@@ -74,6 +74,19 @@ fn rare_frames() -> Coverage {
     Coverage::of(&world)
 }
 
+/// More members pull a large value than its owner serves at once, which few random runs cause.
+fn busy_owner() -> Coverage {
+    let mut world = World::new(0, Network { bandwidth: 1e6, ..Network::default() });
+    world.tuning.uploads = 1;
+    let owner = world.start("owner", &[], |_| ());
+    world.set(owner, "large", &noise(0, 1_000_000), None);
+    for n in 0..4 {
+        world.start(&format!("reader{n}"), &[owner], |_| ());
+    }
+    world.run(3 * SECOND);
+    Coverage::of(&world)
+}
+
 /// If this fails for a new frame, add a fault that causes it. The last resort is [`rare_frames`].
 #[test]
 fn few_seeds_send_every_frame_and_run_every_mechanism() {
@@ -83,7 +96,7 @@ fn few_seeds_send_every_frame_and_run_every_mechanism() {
     let seeds = adversary(0..6, |_| how.clone());
     // One seed that is repeated alone cannot reach everything.
     if variable("SIM_SEED").is_none() {
-        let missing = Coverage::sum([&seeds, &rare_frames()]).missing();
+        let missing = Coverage::sum([&seeds, &rare_frames(), &busy_owner()]).missing();
         assert!(missing.is_empty(), "these counters are 0 in all runs: {missing:?}");
     }
 }
