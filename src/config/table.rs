@@ -471,9 +471,9 @@ settings! {
         74 message_grace: Duration = "0ms", Time in "0ms..24h", Fixed;
 
         /// Makes sends and requests fail with GOSSIP_ERR_NOT_READY while this node knows no member
-        /// without this setting. The framework adapters wait 15 s for one, and then report an error.
-        /// Turn it on in jobs that only publish, so that a wrong secret, cluster name or seed list
-        /// fails the job.
+        /// without this setting. The framework adapters wait 15 s for one, and then report an
+        /// error. Turn it on in jobs that only publish, so that a wrong secret, cluster name or
+        /// seed list fails the job.
         76 require_peer: bool = "off", Switch in "on off", Fixed;
     }
 
