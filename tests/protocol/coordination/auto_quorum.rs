@@ -63,6 +63,25 @@ fn rollout_changes_the_lease_without_waiting_for_it() {
 }
 
 #[test]
+fn newcomer_waits_for_the_longer_lease_of_a_leader_that_it_never_met() {
+    for seed in seeds(4) {
+        let (mut world, leader) = elected(seed, 1, auto(15 * SECOND));
+        let voter = newcomer(&mut world, auto(SECOND));
+        world.run(6 * SECOND);
+        let id = world.nodes[leader].id.clone();
+        world.kill(leader);
+        let successor = world.start(&id, &[voter], |_| {});
+        world.stand(successor, NAME, auto(SECOND)).unwrap();
+        world.run(SECOND);
+        world.leave(voter);
+        world.run(5 * SECOND);
+        assert!(world.leaders(NAME).is_empty(), "seed {seed}");
+        world.run(15 * SECOND);
+        assert_eq!(the_leader(seed, &world), successor);
+    }
+}
+
+#[test]
 fn reload_of_all_workers_elects_within_two_leases() {
     for seed in seeds(8) {
         let (mut world, leader) = elected(seed, 4, auto(SECOND));

@@ -231,9 +231,14 @@ impl Election {
     }
 
     /// Publishes that this node holds a configuration, so that nobody bootstraps without asking it.
+    ///
+    /// The entry also covers the lease of the configuration's leader. Suppose that A crashes with a
+    /// long lease, C joins with a short lease, and B leaves. Only B can tell C how long to wait.
     fn publish_voter(&mut self, cx: &mut Context) {
-        let options = self.options().unwrap_or_default();
-        if self.voter.machine.voters().is_empty() || self.published_lease == Some(options.lease) {
+        let voters = self.voter.machine.voters();
+        let mut options = self.options().unwrap_or_default();
+        options.lease = options.lease.max(self.voter.peers.lease_of(voters.version.leader));
+        if voters.is_empty() || self.published_lease == Some(options.lease) {
             return;
         }
         let key = voter_key(&self.voter.field.name);

@@ -133,6 +133,11 @@ impl Peers {
         self.lease_max
     }
 
+    /// The lease of a participant, or zero if it is this node or is forgotten.
+    pub(super) fn lease_of(&self, life: LifeId) -> Duration {
+        self.all.get(&life).map(|peer| peer.lease).unwrap_or_default()
+    }
+
     pub(super) fn note_lease(&mut self, lease: Duration) {
         self.lease_max = self.lease_max.max(lease);
     }
