@@ -383,7 +383,7 @@ impl Engine {
             Frame::Lease(lease) => self.leases.on_lease(cx, life, &lease),
             Frame::LeaseAnswer(answer) => self.leases.on_answer(cx, life, &answer),
             Frame::VotedLease(lease) => self.leases.on_voted_lease(cx, life, &lease),
-            Frame::Voters(update) => self.leases.on_voters(cx, life, &update),
+            Frame::Voters(update) => self.on_voters(life, &update),
             Frame::Delegations(votes) => self.leases.on_delegations(cx, life, &votes),
             Frame::BootstrapVote(vote) => self.readiness.on_vote(cx, life, vote),
             Frame::Compressed(_)

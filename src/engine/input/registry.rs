@@ -2,9 +2,10 @@
 
 use crate::engine::Engine;
 use crate::engine::coordination::registry::Demand;
-use crate::model::Listing;
+use crate::model::{LifeId, Listing};
 use crate::store::news::News;
 use crate::time::Time;
+use crate::wire::frame::VotersUpdate;
 
 impl Engine {
     /// Handles the complete answer of the registry, or why there is none.
@@ -16,6 +17,14 @@ impl Engine {
             self.leases.on_news(&mut self.cx, News::VIEW);
         }
         self.finish();
+    }
+
+    /// Handles `VOTERS`. The registry comes first, because the election may pass its report on.
+    pub(super) fn on_voters(&mut self, from: LifeId, update: &VotersUpdate) {
+        if let Some(registry) = &mut self.registry {
+            registry.on_voters(&mut self.cx, from, update);
+        }
+        self.leases.on_voters(&mut self.cx, from, update);
     }
 
     pub(super) fn on_registry_timeout(&mut self) {

@@ -1,14 +1,26 @@
 //! What elections need to know of the registry. Only `coordination/registry` writes it.
 
 use std::collections::BTreeMap;
+use std::net::SocketAddr;
 use std::time::Duration;
 
 use crate::model::LifeId;
 use crate::time::Time;
+use crate::wire::frame::{RegistryReport, VoterIdentity};
+
+/// Another member that obeys this node's registry.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Registration {
+    pub address: SocketAddr,
+    pub was_listed: bool,
+}
 
 /// The conclusions from the registry's answers. The default applies without a registry.
 #[derive(Debug, Default)]
 pub(crate) struct Findings {
+    /// The hash of the registry's name.
+    pub name_hash: Option<u64>,
+    pub registrations: BTreeMap<LifeId, Registration>,
     /// The voters that the registry has dropped, and for how long each must have known that.
     pub unlisted: BTreeMap<LifeId, Duration>,
     /// For how long no listed member can have been hidden from this node. `None` if one may be
@@ -30,6 +42,29 @@ pub(crate) struct Findings {
 }
 
 impl Findings {
+    /// Whether this node has a registry, and does not know that a member obeys it.
+    pub(crate) fn lacks(&self, life: LifeId) -> bool {
+        self.name_hash.is_some() && !self.registrations.contains_key(&life)
+    }
+
+    /// What this node tells another participant about these voters. `None` without a registry.
+    pub(crate) fn report(
+        &self,
+        voters: &[VoterIdentity],
+        is_sponsor: bool,
+    ) -> Option<RegistryReport> {
+        let name_hash = self.name_hash?;
+        let mut report = RegistryReport { name_hash, is_sponsor, obeying: 0, listed: 0 };
+        for (index, voter) in voters.iter().enumerate() {
+            let known = self.registrations.get(&voter.life);
+            if let Some(known) = known.filter(|known| known.address == voter.address) {
+                report.obeying |= 1 << index;
+                report.listed |= u64::from(known.was_listed) << index;
+            }
+        }
+        Some(report)
+    }
+
     /// How often the registry has listed this node again after a drop.
     pub(crate) fn returns(&self) -> u64 {
         self.drops - u64::from(self.is_dropped)

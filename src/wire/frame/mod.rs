@@ -37,7 +37,9 @@ pub use refused::Refused;
 pub use rumor::{Announcement, Batch, Claims, Group, Rumor, Segments};
 pub use stage::{BootstrapVote, Search};
 pub use statement::{DigestRow, Purpose, Statement};
-pub use voters::{DelegatedVotes, VotedLease, VoterIdentity, VotersStep, VotersUpdate};
+pub use voters::{
+    DelegatedVotes, RegistryReport, VotedLease, VoterIdentity, VotersStep, VotersUpdate,
+};
 pub use vouch::{SideQuery, Vouch, VouchQuery};
 
 use super::codec::{Decoded, Malformed, Put, Reader};

@@ -190,7 +190,12 @@ fn voters_frame() -> impl Strategy<Value = Frame<'static>> {
                     terminated: !term,
                     expired: term,
                     identities,
-                    is_sponsor: term & 1 == 1,
+                    registry: (term & 1 == 1).then_some(RegistryReport {
+                        name_hash: !term,
+                        is_sponsor: term & 2 == 2,
+                        obeying: term,
+                        listed: term >> 1,
+                    }),
                 }))
             }
         }
@@ -207,7 +212,7 @@ fn duplicate_voter_is_malformed() {
         terminated: 0,
         expired: 0,
         identities: Vec::new(),
-        is_sponsor: false,
+        registry: None,
     };
     assert!(Frame::decode(kind::VOTERS, &Frame::Voters(Box::new(update)).encode()).is_err());
 }

@@ -41,8 +41,21 @@ pub struct VotersUpdate {
     pub expired: u64,
     /// Who some of the other voters are.
     pub identities: Vec<VoterIdentity>,
-    /// The sender is a serving voter that its registry does not keep out of the election.
+    /// Present if the sender obeys a registry.
+    pub registry: Option<RegistryReport>,
+}
+
+/// What the sender of `VOTERS` knows from its registry.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct RegistryReport {
+    /// The hash of the registry's name.
+    pub name_hash: u64,
+    /// The sender is a serving voter that the registry does not keep out of the election.
     pub is_sponsor: bool,
+    /// One bit per identity in the frame: that voter obeys the same registry.
+    pub obeying: u64,
+    /// The same for the voters that the registry has listed at that address.
+    pub listed: u64,
 }
 
 /// Body of `DELEGATIONS`.
@@ -138,7 +151,7 @@ impl VotersUpdate {
             identities: (0..r.count(2 * VOTERS_MAX)?)
                 .map(|_| VoterIdentity::read(r))
                 .collect::<Decoded<_>>()?,
-            is_sponsor: !r.is_empty() && r.u8()? == 1,
+            registry: if r.is_empty() { None } else { Some(RegistryReport::read(r)?) },
         })
     }
 
@@ -154,7 +167,27 @@ impl VotersUpdate {
             out.put_text(id.as_str());
             out.put_address(*address);
         }
-        out.extend(self.is_sponsor.then_some(1));
+        if let Some(report) = &self.registry {
+            report.put(out);
+        }
+    }
+}
+
+impl RegistryReport {
+    fn read(r: &mut Reader<'_>) -> Decoded<RegistryReport> {
+        Ok(RegistryReport {
+            name_hash: r.u64()?,
+            is_sponsor: r.u8()? == 1,
+            obeying: r.varint()?,
+            listed: r.varint()?,
+        })
+    }
+
+    fn put(&self, out: &mut Vec<u8>) {
+        out.extend(self.name_hash.to_le_bytes());
+        out.push(self.is_sponsor.into());
+        out.put_varint(self.obeying);
+        out.put_varint(self.listed);
     }
 }
 

@@ -330,6 +330,21 @@ fn replacement_that_never_met_the_lost_voters_recovers() {
 }
 
 #[test]
+fn replacement_that_meets_the_last_voter_only_briefly_recovers() {
+    for seed in seeds(4) {
+        let mut world = deployment(seed, 3);
+        [0, 1].into_iter().for_each(|node| world.lose_host(node));
+        world.registry.removal_delay = 15 * SECOND;
+        world.run(8 * SECOND);
+        let replacement = start(&mut world);
+        let has_voters = |w: &World| !w.nodes[replacement].engine.voters(NAME).unwrap().is_empty();
+        assert!(world.run_until(LONG, MS, has_voters), "seed {seed}");
+        world.leave(2);
+        succession(seed, &mut world, 0);
+    }
+}
+
+#[test]
 fn retiring_restores_a_leader_and_spares_the_id() {
     // After the longer outage, only the election remembers the lost member.
     for (seed, outage) in seeds(2).into_iter().zip([LONG, 4000 * SECOND]) {

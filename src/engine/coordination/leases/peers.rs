@@ -229,7 +229,7 @@ impl Peers {
             })
             .collect();
         let (name, voters) = (name.to_owned(), voters.clone());
-        VotersUpdate { name, step, voters, terminated, expired, identities, is_sponsor: false }
+        VotersUpdate { name, step, voters, terminated, expired, identities, registry: None }
     }
 
     /// Learns about departed voters from another member. Suppose that A crashes, and a rollout

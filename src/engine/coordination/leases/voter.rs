@@ -170,8 +170,8 @@ impl Voter {
     pub(super) fn send_voters(&self, cx: &mut Context, to: Vec<LifeId>, step: VotersStep) {
         if !to.is_empty() {
             let mut update = self.peers.report(cx, &self.field.name, step, self.machine.voters());
-            update.is_sponsor =
-                cx.settings.has_registry() && self.machine.is_serving() && !self.is_excluded(cx);
+            let is_sponsor = self.machine.is_serving() && !self.is_excluded(cx);
+            update.registry = cx.members.registry.report(&update.identities, is_sponsor);
             send(cx, to, &Frame::Voters(Box::new(update)));
         }
     }
@@ -221,11 +221,15 @@ impl Voter {
         }
     }
 
+    /// Adopts a newer configuration, and asks its sender about the voters that this node would be
+    /// unable to judge if their hosts were lost.
     fn adopt(&mut self, cx: &mut Context, from: LifeId, voters: &Voters) {
         if self.machine.adopt(voters) {
             self.log(cx, || format!("adopting {voters:?}"));
             self.peers.refresh(cx, &self.field, voters);
-            if self.peers.unreachable(voters).any(|(_, peer)| peer.identity.is_none()) {
+            if self.peers.unreachable(voters).any(|(_, peer)| peer.identity.is_none())
+                || voters.iter().any(|life| life != cx.me() && cx.members.registry.lacks(life))
+            {
                 self.send_voters(cx, vec![from], VotersStep::Query);
             }
         }
@@ -243,7 +247,8 @@ impl Voter {
             }
             VotersStep::Reply => {
                 self.selection.on_reply(now, from, update.voters.version);
-                self.fence.on_reply(cx, &self.peers, from, update.is_sponsor);
+                let is_sponsor = update.registry.is_some_and(|report| report.is_sponsor);
+                self.fence.on_reply(cx, &self.peers, from, is_sponsor);
             }
             VotersStep::Retire => {
                 self.peers.on_retired(from);

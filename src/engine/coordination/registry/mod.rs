@@ -9,7 +9,7 @@
 //! | [`coverage`] | Whether this node reaches everything that is listed |
 //! | [`statement`] | The entry `cluster:registry` |
 //!
-//! Uses the timer `Registry`, and no frames.
+//! Uses the timer `Registry`, and reads the registry report in `VOTERS`.
 
 mod coverage;
 mod registrants;
@@ -21,6 +21,8 @@ use std::fmt::Write;
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use xxhash_rust::xxh3::xxh3_64;
+
 use crate::engine::context::Context;
 use crate::engine::telemetry::warnings::WARNING_INTERVAL;
 use crate::engine::timers::Timer;
@@ -28,6 +30,7 @@ use crate::engine::{Action, Reached};
 use crate::error::Status;
 use crate::model::{LifeId, Listing};
 use crate::time::Time;
+use crate::wire::frame::VotersUpdate;
 use coverage::Coverage;
 use registrants::Registrants;
 use standing::Standing;
@@ -86,6 +89,7 @@ impl Registry {
         }
         cx.members.registry.incomplete_until = Some(Time::NEVER);
         let name = cx.settings.registry_name();
+        cx.members.registry.name_hash = Some(xxh3_64(name.as_bytes()));
         let mut registry = Box::new(Registry { name, answered_at: cx.now, ..Registry::default() });
         registry.on_timeout(cx, &Demand::default());
         Some(registry)
@@ -119,7 +123,7 @@ impl Registry {
             cx.members.registry.review_by = Some(cx.now + self.lag(cx));
         }
         self.registrants.refresh(cx, &self.name, &demand.voters);
-        self.publish(cx, demand);
+        self.publish(cx);
         self.warn(cx, demand);
     }
 
@@ -171,7 +175,7 @@ impl Registry {
         if was_dropped || demand.lacks_leader || !cx.members.registry.unlisted.is_empty() {
             self.coverage.probe(cx);
         }
-        self.publish(cx, demand);
+        self.publish(cx);
     }
 
     /// Handles the result of a TCP probe.
@@ -179,10 +183,15 @@ impl Registry {
         self.coverage.on_connected(cx, to, reached);
     }
 
-    fn publish(&self, cx: &mut Context, demand: &Demand) {
+    /// Handles the part of `VOTERS` that concerns the registry.
+    pub(crate) fn on_voters(&mut self, cx: &mut Context, from: LifeId, update: &VotersUpdate) {
+        self.registrants.on_voters(cx, from, update, &self.listing);
+    }
+
+    fn publish(&self, cx: &mut Context) {
+        cx.members.registry.registrations = self.registrants.registrations();
         if cx.members.role().writes() && cx.is_staying() {
-            let voters = self.registrants.to_vouch_for(cx, &demand.voters);
-            statement::publish(cx, &self.name, &voters);
+            statement::publish(cx, &self.name);
         }
     }
 

@@ -6,8 +6,10 @@ use std::time::Duration;
 
 use super::statement;
 use crate::engine::context::Context;
+use crate::engine::members::registry::Registration;
 use crate::model::{LifeId, Listing, MemberStatus};
 use crate::time::Time;
+use crate::wire::frame::VotersUpdate;
 
 /// Maximum number of witnesses that are remembered. A single witness ends the trust.
 const WITNESSES_MAX: usize = 64;
@@ -15,6 +17,11 @@ const WITNESSES_MAX: usize = 64;
 #[derive(Clone, Copy, Debug)]
 enum Presence {
     NeverListed,
+    /// The member at this address says that it was listed. That counts once the witness is listed
+    /// too, because in another namespace or data center, the same name is another registry.
+    Reported {
+        witness: SocketAddr,
+    },
     Listed,
     Absent {
         /// The length of the absence, without the time in which lookups proved nothing.
@@ -35,7 +42,11 @@ struct Registrant {
 
 impl Registrant {
     fn was_listed(&self) -> bool {
-        !matches!(self.presence, Presence::NeverListed)
+        matches!(self.presence, Presence::Listed | Presence::Absent { .. })
+    }
+
+    fn registration(&self) -> Registration {
+        Registration { address: self.address, was_listed: self.was_listed() }
     }
 }
 
@@ -67,7 +78,6 @@ impl Registrants {
                 known.presence = Presence::Listed;
             }
         }
-        self.inherit(cx, name, voters);
         self.all.retain(|life, _| voters.contains(life) || cx.members.claim(*life).is_some());
         // A pod that is force-deleted runs until its kubelet stops it, which is no lasting fault.
         self.witnesses.retain(|life, _| {
@@ -75,38 +85,52 @@ impl Registrants {
         });
     }
 
-    /// Learns which departed voters were listed. Suppose that A and B are lost, D replaces A, and C
-    /// is lost before it can lead. D has never met A or B, and would wait for them for ever.
-    fn inherit(&mut self, cx: &Context, name: &str, voters: &BTreeSet<LifeId>) {
-        let is_unknown = |life: &LifeId| {
-            !self.all.get(life).is_some_and(Registrant::was_listed) && !is_alive(cx, *life)
-        };
-        let unknown: BTreeSet<LifeId> = voters.iter().copied().filter(is_unknown).collect();
-        if unknown.is_empty() {
+    /// Learns from a `VOTERS` frame which voters obey the registry, and which of them were listed.
+    ///
+    /// Suppose that A and B are lost, D replaces A, and C is lost before it can lead. D has never
+    /// met A or B, and would wait for them for ever. The report travels with the configuration, so
+    /// that D cannot get one without the other.
+    pub(super) fn on_voters(
+        &mut self,
+        cx: &mut Context,
+        from: LifeId,
+        update: &VotersUpdate,
+        listing: &Listing,
+    ) {
+        let name_hash = cx.members.registry.name_hash;
+        let Some(report) = update.registry.filter(|it| Some(it.name_hash) == name_hash) else {
             return;
-        }
-        // In another namespace or data center, the same name is another registry.
-        let authors = self.all.iter().filter(|(_, author)| author.was_listed());
-        let vouched = authors.flat_map(|(life, _)| statement::voters(cx, *life, name));
-        for (life, address) in vouched.collect::<Vec<_>>() {
-            let has_moved = cx.members.claim(life).is_some_and(|claim| claim.address != address);
-            if unknown.contains(&life) && !has_moved {
-                self.all
-                    .insert(life, Registrant { address, returns: 0, presence: Presence::Listed });
+        };
+        let Some(witness) = cx.members.claim(from).map(|claim| claim.address) else { return };
+        self.note(cx, from, witness, Presence::NeverListed);
+        let is_trusted =
+            listing.contains(witness) || self.all.get(&from).is_some_and(Registrant::was_listed);
+        let listed = if is_trusted { Presence::Listed } else { Presence::Reported { witness } };
+        for (index, voter) in update.identities.iter().enumerate() {
+            let has = |bits: u64| bits >> index & 1 == 1;
+            if has(report.obeying) && voter.life != cx.me() {
+                let presence = if has(report.listed) { listed } else { Presence::NeverListed };
+                self.note(cx, voter.life, voter.address, presence);
             }
         }
     }
 
-    /// The listed voters that this node tells newcomers about. Only voters name the live voters, so
-    /// that a voter change does not make every candidate of a large election write.
-    pub(super) fn to_vouch_for(
-        &self,
-        cx: &Context,
-        voters: &BTreeSet<LifeId>,
-    ) -> BTreeMap<LifeId, SocketAddr> {
-        let named = voters.iter().filter(|of| voters.contains(&cx.me()) || !is_alive(cx, **of));
-        let listed = |life| self.all.get(life).filter(|known| known.was_listed());
-        named.filter_map(|life| Some((*life, listed(life)?.address))).collect()
+    /// Records a report about a member, unless this node knows better.
+    fn note(&mut self, cx: &mut Context, life: LifeId, address: SocketAddr, presence: Presence) {
+        if cx.members.claim(life).is_some_and(|claim| claim.address != address) {
+            return;
+        }
+        let known = self.all.entry(life).or_insert(Registrant { address, returns: 0, presence });
+        let is_news = !known.was_listed() && !matches!(presence, Presence::NeverListed);
+        if is_news && known.address == address {
+            known.presence = presence;
+        }
+        cx.members.registry.registrations.insert(life, known.registration());
+    }
+
+    /// What elections pass on to other participants.
+    pub(super) fn registrations(&self) -> BTreeMap<LifeId, Registration> {
+        self.all.iter().map(|(life, known)| (*life, known.registration())).collect()
     }
 
     /// Handles an answer that lists this node. Its lookup began at `asked_at`.
@@ -121,7 +145,8 @@ impl Registrants {
             let alive_now = is_alive(cx, life).then_some(cx.now);
             known.presence = match known.presence {
                 _ if listing.contains(known.address) => Presence::Listed,
-                Presence::NeverListed => Presence::NeverListed,
+                Presence::Reported { witness } if listing.contains(witness) => Presence::Listed,
+                Presence::NeverListed | Presence::Reported { .. } => known.presence,
                 Presence::Listed => Presence::Absent {
                     proven: Duration::ZERO,
                     counted_until: cx.now,
