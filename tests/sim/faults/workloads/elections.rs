@@ -1,6 +1,7 @@
 //! The workload of leader election. The world checks after each step that no two leases overlap
 //! and that terms grow, so the candidates must meet the conditions of that guarantee.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use cluster_gossip::LeaderOptions;
@@ -41,6 +42,27 @@ fn is_eligible(node: &SimNode, options: LeaderOptions) -> bool {
     node.takes_part() && Duration::from_millis(node.back_ms) <= max_skew(options)
 }
 
+/// The processes that have campaigned in the election with a fixed quorum.
+///
+/// The manual counts a process that campaigns repeatedly for as long as it runs. So a process must
+/// not return once another has taken its place, or there would be more than 2Q - 1 candidates.
+#[derive(Debug, Default)]
+pub(super) struct FixedCandidates {
+    current: BTreeSet<usize>,
+    replaced: BTreeSet<usize>,
+}
+
+impl FixedCandidates {
+    fn on_campaign(&mut self, world: &World, node: usize) {
+        if self.current.insert(node) {
+            let (stay, gone) =
+                self.current.iter().partition(|n| campaigns(&world.nodes[**n], WITH_QUORUM));
+            self.current = stay;
+            self.replaced.extend::<BTreeSet<usize>>(gone);
+        }
+    }
+}
+
 impl Run<'_> {
     /// Fills the vacant candidacies.
     pub(super) fn campaign(&mut self) {
@@ -63,8 +85,11 @@ impl Run<'_> {
             if count < 2 * options.quorum - 1
                 && is_eligible(&world.nodes[node], options)
                 && !campaigns(&world.nodes[node], WITH_QUORUM)
+                && !self.workloads.fixed_candidates.replaced.contains(&node)
+                && world.stand(node, WITH_QUORUM, options).is_ok()
             {
-                count += usize::from(world.stand(node, WITH_QUORUM, options).is_ok());
+                count += 1;
+                self.workloads.fixed_candidates.on_campaign(world, node);
             }
         }
     }
@@ -129,7 +154,10 @@ impl Run<'_> {
     /// Starts members until there are enough for a quorum.
     pub(super) fn add_candidates(&mut self) {
         let Some(options) = self.workloads.election else { return };
-        let eligible = self.world.nodes.iter().filter(|node| is_eligible(node, options)).count();
+        let replaced = &self.workloads.fixed_candidates.replaced;
+        let nodes = self.world.nodes.iter().enumerate();
+        let eligible =
+            nodes.filter(|(n, node)| is_eligible(node, options) && !replaced.contains(n)).count();
         (eligible..options.quorum).for_each(|_| _ = self.join());
     }
 

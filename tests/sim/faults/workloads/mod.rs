@@ -72,6 +72,7 @@ impl Workload {
 #[derive(Default)]
 pub(super) struct Workloads {
     pub(super) election: Option<LeaderOptions>,
+    fixed_candidates: elections::FixedCandidates,
     /// The members that call `run_if_elected` regularly, and the time of their next call.
     pub(super) job_callers: Vec<usize>,
     next_job: Time,
@@ -107,6 +108,7 @@ impl Workloads {
         let rule = if is_strict { RosterRule::Strict } else { RosterRule::Majority };
         Workloads {
             election: has(Workload::Leases).then(|| elections::draw_options(world, how.members)),
+            fixed_candidates: Default::default(),
             job_callers: Vec::new(),
             next_job: world.now,
             sharers: has(Workload::Shared).then(Sharers::default),
