@@ -23,7 +23,8 @@ struct Group {
 pub(super) fn choose(cx: &Context, lanes: &[(LifeId, &Sender)]) -> Vec<LifeId> {
     let is_kept = |life: LifeId| cx.store.members.is_in_grace(life);
     let is_stopped = |life: LifeId, lane: &Sender| is_kept(life) || lane.is_stalled(cx, life);
-    let slow = lanes.iter().filter(|it| it.1.has_slow_path(cx) && !is_stopped(it.0, it.1)).count();
+    let slow =
+        lanes.iter().filter(|it| it.1.has_slow_path(cx, it.0) && !is_stopped(it.0, it.1)).count();
     let mut groups: BTreeMap<u64, Group> = BTreeMap::new();
     for &(life, lane) in lanes {
         let Some(oldest) = lane.oldest() else { continue };

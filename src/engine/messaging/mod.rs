@@ -201,6 +201,7 @@ impl Messaging {
         let mut has_dropped = false;
         for (receivers, mut chunk) in chunks {
             chunk.bytes.shrink_to_fit();
+            chunk.taken_at = cx.now;
             let chunk = Arc::new(chunk);
             for life in receivers {
                 if sending != Sending::Ended && is_reachable(cx, life) {

@@ -34,6 +34,8 @@ pub(crate) struct Chunk {
     /// Number of members that it is addressed to.
     pub receivers: usize,
     pub has_request: bool,
+    /// When the engine took it from the buffer.
+    pub taken_at: Time,
     /// When its fastest receiver acknowledged it.
     pub first_ack: OnceLock<Time>,
     cost: usize,
@@ -135,6 +137,7 @@ impl SendBuffer {
                 preceding,
                 receivers: receivers.len(),
                 has_request: false,
+                taken_at: Time::default(),
                 first_ack,
                 cost: 0,
                 used,
