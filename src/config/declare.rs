@@ -27,6 +27,8 @@ macro_rules! settings {
             pub follows_seal: bool,
             /// The user has set `bootstrap_timeout`, even if to its default.
             pub is_bootstrap_timeout_explicit: bool,
+            /// The user has set `message_grace`, even if to its default.
+            pub is_message_grace_explicit: bool,
             /// The user has set `seal`, even if to its default.
             pub is_seal_explicit: bool,
         }
@@ -38,6 +40,7 @@ macro_rules! settings {
                 )+)+
                     follows_seal: false,
                     is_bootstrap_timeout_explicit: false,
+                    is_message_grace_explicit: false,
                     is_seal_explicit: false,
                 }
             }

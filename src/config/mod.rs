@@ -177,6 +177,7 @@ impl Config {
             ));
         }
         checked.is_bootstrap_timeout_explicit = self.is_given("bootstrap_timeout");
+        checked.is_message_grace_explicit = self.is_given("message_grace");
         checked.is_seal_explicit = self.is_given("seal");
         check_relations(&checked)?;
         Ok(checked)

@@ -466,8 +466,9 @@ settings! {
         /// How long messages are still queued for a listener that was declared dead without
         /// evidence that its process has exited. If it returns in time, it receives them, so a
         /// network outage or a pause loses nothing. Set it on senders and listeners. These messages
-        /// are the first to be dropped if max_message_buffer is full. The effective value is at
-        /// most departed_grace.
+        /// are the first to be dropped if max_message_buffer is full. If you set it explicitly, an
+        /// open request to one such listener also waits until its timeout. The effective value is
+        /// at most departed_grace.
         74 message_grace: Duration = "0ms", Time in "0ms..24h", Fixed;
 
         /// Makes sends and requests fail with GOSSIP_ERR_NOT_READY while this node knows no member

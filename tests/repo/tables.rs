@@ -135,6 +135,7 @@ fn each_default_survives_text_and_back() {
         let mut again = again.settings().unwrap();
         // The bootstrap rule distinguishes an explicit timeout from the same value by default.
         assert!(std::mem::take(&mut again.is_bootstrap_timeout_explicit));
+        assert!(std::mem::take(&mut again.is_message_grace_explicit));
         assert!(std::mem::take(&mut again.is_seal_explicit));
         assert_eq!(format!("{again:?}"), format!("{settings:?}"));
     }

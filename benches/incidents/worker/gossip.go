@@ -8,12 +8,14 @@ import (
 	"github.com/cluster-gossip/cluster-gossip/bindings/go"
 )
 
-// gossip has the settings of the backplane adapters, and sends like their "ordered" option.
+// gossip has the settings of the backplane adapters, and sends like their "ordered" option. The
+// explicit message_grace lets requests ride out an outage too.
 type gossip struct{ node *clustergossip.Node }
 
 func openGossip(_ string, seeds []string) system {
 	return gossip{must(clustergossip.Open(clustergossip.Config{
-		"cluster": "incidents", "backplane": "on", "seeds": strings.Join(seeds, ","),
+		"cluster": "incidents", "backplane": "on", "message_grace": "90s",
+		"seeds": strings.Join(seeds, ","),
 	}))}
 }
 

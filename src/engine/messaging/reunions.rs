@@ -222,6 +222,7 @@ impl Reunions {
         let expired = self.kept.iter().filter(|it| *it.1 + grace <= cx.now).map(|it| *it.0);
         for life in expired.collect::<Vec<_>>() {
             self.give_up(cx, lanes, life, false);
+            cx.store.abandon_requests_to(life);
         }
         if !cx.is_staying() {
             return;

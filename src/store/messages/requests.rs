@@ -55,6 +55,15 @@ pub(super) struct Retry {
     pub refused: Mutex<Vec<LifeId>>,
 }
 
+/// How a new request waits for its replies.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct RequestOptions {
+    pub timeout: Duration,
+    /// The watch that reports its end.
+    pub watch: u64,
+    pub waits_in_grace: bool,
+}
+
 /// A request that this node has sent.
 #[derive(Debug)]
 pub struct Request {
@@ -65,6 +74,8 @@ pub struct Request {
     pub(super) retry: OnceLock<Retry>,
     timeout: Duration,
     deadline: Time,
+    /// It stays open while its receiver is dead but within its grace.
+    waits_in_grace: bool,
     answers: Mutex<Answers>,
     has_ended: AtomicBool,
     /// Held until the application has read the outcome, because it cannot once the node is closed.
@@ -154,16 +165,19 @@ impl Requests {
         self.last_id.fetch_add(1, SeqCst) + 1
     }
 
-    pub(super) fn create(
-        &self,
-        now: Time,
-        topic: &str,
-        timeout: Duration,
-        watch: u64,
-    ) -> Arc<Request> {
-        let (id, topic, deadline) = (self.next_id(), topic.into(), now + timeout);
-        let (answers, has_ended, open, retry) = Default::default();
-        Arc::new(Request { id, watch, topic, retry, timeout, deadline, answers, has_ended, open })
+    pub(super) fn create(&self, now: Time, topic: &str, options: RequestOptions) -> Arc<Request> {
+        Arc::new(Request {
+            id: self.next_id(),
+            watch: options.watch,
+            topic: topic.into(),
+            retry: OnceLock::new(),
+            timeout: options.timeout,
+            deadline: now + options.timeout,
+            waits_in_grace: options.waits_in_grace,
+            answers: Mutex::default(),
+            has_ended: AtomicBool::new(false),
+            open: Mutex::default(),
+        })
     }
 
     /// A sent request that has neither ended nor reached its deadline.
@@ -261,9 +275,13 @@ impl Store {
         }
     }
 
-    /// Stops waiting for the replies of a member that has departed.
+    /// Stops waiting for the replies of a member that has departed, unless it may still answer.
     pub(crate) fn abandon_requests_to(&self, life: LifeId) {
-        let open: Vec<u64> = self.messages.requests.sent.lock().by_id.keys().copied().collect();
+        let may_return = self.members.is_in_grace(life);
+        let is_over = |request: &&Arc<Request>| !(may_return && request.waits_in_grace);
+        let sent = self.messages.requests.sent.lock();
+        let open: Vec<u64> = sent.by_id.values().filter(is_over).map(|it| it.id).collect();
+        drop(sent);
         for id in open {
             let reason = "it left, died or was banned before it replied";
             self.record_answer(id, life, |_| Err((ReplyStatus::Departed, reason.into())));

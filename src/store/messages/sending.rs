@@ -14,7 +14,7 @@ use crate::store::entries::writer::{SetRequest, check_request};
 use crate::store::events::listeners::Audience;
 use crate::store::members::grace::Reach;
 use crate::store::messages::interest::replies;
-use crate::store::messages::requests::{Request, TIMEOUT_MAX};
+use crate::store::messages::requests::{Request, RequestOptions, TIMEOUT_MAX};
 use crate::time::Time;
 use crate::wire::envelope::{Envelope, Kind, VALUE_MAX};
 
@@ -109,7 +109,9 @@ impl Store {
             let text = format!("a request's timeout must be from 1 ms to 60 s, got {timeout:?}");
             return Err(Error::new(Status::InvalidArgument, text));
         }
-        let request = self.messages.requests.create(now, message.topic, timeout, watch);
+        let options =
+            RequestOptions { timeout, watch, waits_in_grace: self.waits_in_grace(message.to) };
+        let request = self.messages.requests.create(now, message.topic, options);
         request.keep_for_retry(message.to, message.type_url, message.value)?;
         request.delay_leaving(&self.messages.mailboxes);
         let sent = self.dispatch(now, message, true, |receivers| {
@@ -255,6 +257,15 @@ impl Store {
         let mut routing = self.messages.routing.lock();
         self.find_receivers(&mut routing, message, true, refused);
         routing.receivers.pop().filter(|life| !refused.contains(life))
+    }
+
+    /// Whether an open request rides out an outage of its receiver. A request to all members does
+    /// not, because one lost host would delay the replies of the others.
+    fn waits_in_grace(&self, to: To<'_>) -> bool {
+        let settings = self.settings();
+        // The default grace of a backplane must not delay a failure that its caller relies on.
+        (settings.is_message_grace_explicit || !settings.backplane)
+            && !matches!(to, To::All | To::Others)
     }
 
     fn is_kept_during_grace(&self, message: &Outgoing<'_>) -> bool {

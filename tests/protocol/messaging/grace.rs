@@ -96,6 +96,53 @@ fn backplane_queues_a_named_message_only_on_request() {
     test.expect(1);
 }
 
+/// Cuts member 3 off, sends a request before that is detected, and runs until it is dead.
+fn request_into_outage(test: &mut Test, to: To<'_>) {
+    test.world.partition(&[3]);
+    test.apps.request(&mut test.world, 0, to, (8, 60 * SECOND)).unwrap();
+    until_dead(&mut test.world, test.seed, "m3");
+    test.run(SECOND);
+}
+
+#[test]
+fn open_request_to_one_member_rides_out_an_outage() {
+    for seed in seeds(2) {
+        let mut test = Test::with_grace(seed, GRACE, LARGE);
+        request_into_outage(&mut test, To::Member("m3"));
+        assert!(test.apps.outcomes.is_empty(), "seed {seed}");
+        test.reunite();
+        assert_eq!(test.apps.outcomes, [("ok", 1)].into(), "seed {seed}");
+    }
+}
+
+#[test]
+fn open_request_ends_with_the_grace() {
+    let mut test = Test::with_grace(0, 10 * SECOND, LARGE);
+    request_into_outage(&mut test, To::Member("m3"));
+    test.run(12 * SECOND);
+    assert_eq!(test.apps.outcomes, [("departed", 1)].into());
+}
+
+#[test]
+fn request_to_all_members_ends_at_a_death_within_the_grace() {
+    let mut test = Test::with_grace(0, GRACE, LARGE);
+    request_into_outage(&mut test, To::Others);
+    assert_eq!(test.apps.outcomes, [("departed", 1), ("ok", 2)].into());
+}
+
+#[test]
+fn backplane_keeps_a_request_open_only_with_an_explicit_grace() {
+    for is_explicit in [false, true] {
+        let mut world = deployment(0);
+        world.base.backplane = true;
+        world.base.message_grace = GRACE;
+        world.base.is_message_grace_explicit = is_explicit;
+        let mut test = Test::in_world(0, world, 4);
+        request_into_outage(&mut test, To::Member("m3"));
+        assert_eq!(test.apps.outcomes.contains_key("departed"), !is_explicit);
+    }
+}
+
 #[test]
 fn outage_beyond_the_grace_frees_the_buffer_and_causes_a_gap() {
     let mut test = Test::with_grace(0, 10 * SECOND, LARGE);
