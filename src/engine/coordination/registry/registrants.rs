@@ -17,11 +17,6 @@ const WITNESSES_MAX: usize = 64;
 #[derive(Clone, Copy, Debug)]
 enum Presence {
     NeverListed,
-    /// The member at this address says that it was listed. That counts once the witness is listed
-    /// too, because in another namespace or data center, the same name is another registry.
-    Reported {
-        witness: SocketAddr,
-    },
     Listed,
     Absent {
         /// The length of the absence, without the time in which lookups proved nothing.
@@ -38,11 +33,26 @@ struct Registrant {
     /// How often it has been listed again after a drop.
     returns: u64,
     presence: Presence,
+    /// Another member reports that its registry has listed this member together with these
+    /// addresses. That counts once this node's registry lists one of them, because in another
+    /// namespace or data center, the same name is another registry.
+    listed_with: Vec<SocketAddr>,
 }
 
 impl Registrant {
+    fn new(address: SocketAddr, returns: u64) -> Registrant {
+        Registrant { address, returns, presence: Presence::NeverListed, listed_with: Vec::new() }
+    }
+
+    /// Accepts the report of another member if this listing confirms it.
+    fn check_report(&mut self, listing: &Listing) {
+        if !self.was_listed() && self.listed_with.iter().any(|other| listing.contains(*other)) {
+            self.presence = Presence::Listed;
+        }
+    }
+
     fn was_listed(&self) -> bool {
-        matches!(self.presence, Presence::Listed | Presence::Absent { .. })
+        !matches!(self.presence, Presence::NeverListed)
     }
 
     fn registration(&self) -> Registration {
@@ -68,7 +78,7 @@ impl Registrants {
         for (life, member) in cx.members.others() {
             let Some(returns) = statement::returns(cx, life, name) else { continue };
             let address = member.claim.address;
-            let new = || Registrant { address, returns, presence: Presence::NeverListed };
+            let new = || Registrant::new(address, returns);
             let known = self.all.entry(life).or_insert_with(new);
             if known.address != address {
                 *known = new();
@@ -101,31 +111,26 @@ impl Registrants {
         let Some(report) = update.registry.filter(|it| Some(it.name_hash) == name_hash) else {
             return;
         };
-        let Some(witness) = cx.members.claim(from).map(|claim| claim.address) else { return };
-        self.note(cx, from, witness, Presence::NeverListed);
-        let is_trusted =
-            listing.contains(witness) || self.all.get(&from).is_some_and(Registrant::was_listed);
-        let listed = if is_trusted { Presence::Listed } else { Presence::Reported { witness } };
-        for (index, voter) in update.identities.iter().enumerate() {
-            let has = |bits: u64| bits >> index & 1 == 1;
-            if has(report.obeying) && voter.life != cx.me() {
-                let presence = if has(report.listed) { listed } else { Presence::NeverListed };
-                self.note(cx, voter.life, voter.address, presence);
+        let Some(sender) = cx.members.claim(from).map(|claim| claim.address) else { return };
+        let named = |bits: u64| {
+            let all = update.identities.iter().enumerate();
+            all.filter(move |(index, _)| bits >> index & 1 == 1).map(|(_, voter)| voter)
+        };
+        let listed_with: Vec<SocketAddr> =
+            named(report.listed).map(|voter| voter.address).chain([sender]).collect();
+        let obeying = named(report.obeying).map(|voter| (voter.life, voter.address));
+        for (life, address) in obeying.chain([(from, sender)]) {
+            let has_moved = cx.members.claim(life).is_some_and(|claim| claim.address != address);
+            if life == cx.me() || has_moved {
+                continue;
             }
+            let known = self.all.entry(life).or_insert_with(|| Registrant::new(address, 0));
+            if known.address == address && named(report.listed).any(|voter| voter.life == life) {
+                known.listed_with.clone_from(&listed_with);
+                known.check_report(listing);
+            }
+            cx.members.registry.registrations.insert(life, known.registration());
         }
-    }
-
-    /// Records a report about a member, unless this node knows better.
-    fn note(&mut self, cx: &mut Context, life: LifeId, address: SocketAddr, presence: Presence) {
-        if cx.members.claim(life).is_some_and(|claim| claim.address != address) {
-            return;
-        }
-        let known = self.all.entry(life).or_insert(Registrant { address, returns: 0, presence });
-        let is_news = !known.was_listed() && !matches!(presence, Presence::NeverListed);
-        if is_news && known.address == address {
-            known.presence = presence;
-        }
-        cx.members.registry.registrations.insert(life, known.registration());
     }
 
     /// What elections pass on to other participants.
@@ -142,11 +147,11 @@ impl Registrants {
         lag: Duration,
     ) {
         for (&life, known) in &mut self.all {
+            known.check_report(listing);
             let alive_now = is_alive(cx, life).then_some(cx.now);
             known.presence = match known.presence {
                 _ if listing.contains(known.address) => Presence::Listed,
-                Presence::Reported { witness } if listing.contains(witness) => Presence::Listed,
-                Presence::NeverListed | Presence::Reported { .. } => known.presence,
+                Presence::NeverListed => Presence::NeverListed,
                 Presence::Listed => Presence::Absent {
                     proven: Duration::ZERO,
                     counted_until: cx.now,
