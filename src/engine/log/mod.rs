@@ -254,6 +254,12 @@ impl Log {
         self.entries().filter(|entry| !self.is_hidden(entry))
     }
 
+    /// Number and size in bytes of the hidden entries that are not deleted.
+    pub(crate) fn hidden_size(&self) -> (usize, usize) {
+        let hidden = self.entries().filter(|entry| self.is_hidden(entry) && !entry.head().deleted);
+        hidden.fold((0, 0), |(keys, bytes), entry| (keys + 1, bytes + entry.size()))
+    }
+
     /// The entry with this number.
     pub(super) fn entry(&self, seq: u64) -> Option<&Entry> {
         match self.items.get(&seq)? {

@@ -23,6 +23,12 @@ const MEMBER_LINES_MAX: usize = 100;
 pub(in crate::engine) type Offsets = BTreeMap<String, u64>;
 
 impl Engine {
+    /// Number and size in bytes of the entries that the gauges count, but readers do not see yet.
+    pub fn hidden_size(&self) -> (usize, usize) {
+        let sizes = self.cx.members.iter().map(|(_, member)| member.log.hidden_size());
+        sizes.fold((0, 0), |sum, size| (sum.0 + size.0, sum.1 + size.1))
+    }
+
     /// The engine's part of the page for people: seeds, members, and dropped packets by reason.
     pub fn describe(&self, now: Time) -> String {
         let mut page = String::new();

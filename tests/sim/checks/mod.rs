@@ -301,7 +301,10 @@ pub fn sizes(world: &World) -> Result<(), String> {
         let voters = listed.iter().flat_map(|member| voter(member.life.nonce));
         let copies = copies.chain(voters.filter(|entry| !entry.head().deleted));
         let shared = copies.fold((0, 0), |(keys, bytes), copy| (keys + 1, bytes + copy.size()));
-        let all = listed.iter().fold(shared, |sum: (usize, usize), m| {
+        // A member that returns and departs again may leave entries that readers never see.
+        let hidden = node.engine.hidden_size();
+        let unread = (shared.0 + hidden.0, shared.1 + hidden.1);
+        let all = listed.iter().fold(unread, |sum: (usize, usize), m| {
             let (hosts, library) = (hosts(m.life.nonce), node.store.reserved_size(m.life.nonce));
             // The metrics leave out the version entry.
             let version = node.store.entry(key::VERSION, m.life.nonce);

@@ -500,6 +500,10 @@ impl Run<'_> {
             return leader;
         }
         let members = self.world.members();
+        if members.is_empty() {
+            // The last member of a scale-down may lose its ID to a twin. A supervisor replaces it.
+            return self.join();
+        }
         members[self.world.rng.random_range(0..members.len())]
     }
 }
