@@ -389,7 +389,7 @@ pub unsafe extern "C" fn gossip_get(
                 _ if shared && (departed || member.is_some()) => {
                     return Err(invalid("shared values do not belong to a member"));
                 }
-                _ if shared => EntryViews::Many(store.get_shared(now, key, prefix)?),
+                _ if shared => EntryViews::Many(node.node.read_shared(key, prefix)?),
                 Some(member) if !prefix => store.get_of(now, member, key, departed).into(),
                 _ if prefix => EntryViews::Many(store.get_prefix(now, member, key, departed)),
                 _ => EntryViews::Many(store.get(now, member, key, departed)),

@@ -115,6 +115,18 @@ def test_wrong_arguments_change_nothing(open_node: Open) -> None:
     assert not node.shared_entries()
 
 
+def test_callback_that_reads_the_default_before_the_sync_causes_a_warning(
+    node: Node, open_node: Open, capfd: pytest.CaptureFixture[str]
+) -> None:
+    node.wait_synced(PATIENCE)
+    node.share("flag", True)
+    reads: queue.Queue[bool] = queue.Queue()
+    late = open_node(node)
+    with late.view_shared("flag", added=lambda _: reads.put(late.shared_value("flag", False))):
+        was_early = not reads.get(timeout=PATIENCE)
+    assert ("was read before this node was synced" in capfd.readouterr().err) == was_early
+
+
 def test_shared_value_reads_an_enum(node: Node) -> None:
     node.share("status", HTTPStatus.GONE)
     assert node.shared_value("status", HTTPStatus.OK) is HTTPStatus.GONE

@@ -9,6 +9,7 @@ use crate::runtime::api::value::{Value, check_encoded};
 use crate::runtime::host::clock;
 use crate::runtime::task::stderr;
 use crate::store::SetRequest;
+use crate::store::entries::entry::EntryView;
 use crate::store::goal::Goal;
 
 /// Shared values.
@@ -151,7 +152,19 @@ impl Node {
     /// # Errors
     /// `NotReady`: the node is not synced. `InvalidKey`, `ReservedKey`. Those of [`Node::get`].
     pub fn get_shared(&self, key: &str) -> Result<Option<Entry>> {
-        Ok(self.current_store(false)?.get_shared(clock::now(), key, false)?.pop().map(Entry::new))
+        Ok(self.read_shared(key, false)?.pop().map(Entry::new))
+    }
+
+    /// The application's read of one shared value, or of all with a prefix.
+    pub(crate) fn read_shared(&self, key: &str, is_prefix: bool) -> Result<Vec<EntryView>> {
+        let (store, now) = (self.current_store(false)?, clock::now());
+        store.get_shared(now, key, is_prefix).inspect_err(|error| {
+            if error.status() == Status::NotReady
+                && let Some(warning) = store.warn_of_early_read(now, key, is_prefix)
+            {
+                stderr::warn_if_unread(store, &warning);
+            }
+        })
     }
 
     /// Reads a shared value, such as a feature flag. Returns `default` if the key has no value, the
@@ -195,7 +208,6 @@ impl Node {
     /// # Errors
     /// Those of [`Node::get_shared`].
     pub fn get_shared_prefix(&self, prefix: &str) -> Result<Vec<Entry>> {
-        let found = self.current_store(false)?.get_shared(clock::now(), prefix, true)?;
-        Ok(found.into_iter().map(Entry::new).collect())
+        Ok(self.read_shared(prefix, true)?.into_iter().map(Entry::new).collect())
     }
 }
