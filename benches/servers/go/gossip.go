@@ -30,6 +30,7 @@ func openGossip(id, seed string, byChannel bool) *gossip {
 		"bind":      cmp.Or(os.Getenv("BENCH_BIND"), "127.0.0.1") + ":0",
 		"advertise": os.Getenv("BENCH_ADVERTISE"),
 		"seeds":     seed,
+		"seal":      "off",
 	}
 	return &gossip{node: must(clustergossip.Open(config)), byChannel: byChannel}
 }
