@@ -118,8 +118,11 @@ class Backplane:
         _recent_topics.append(topic)
         node, loop = self.node(), asyncio.get_running_loop()
         if loop not in self._turns:
-            with suppress(*_MUST_WAIT):
+            # Not suppress, which costs a microsecond per message.
+            try:
                 return self._try_send(send, node, topic, data)
+            except _MUST_WAIT:
+                pass
         start = time.monotonic()
         async with self._turns.setdefault(loop, asyncio.Lock()):
             while True:

@@ -187,22 +187,20 @@ class Router:
             self._sweep()
             if name not in self._groups:
                 return
-            mailboxes = [
-                self._mailboxes[channel]
-                for channel in self._groups[name].channels
-                if "!" in channel or not self._forward(channel, body)
-            ]
-            full = [mailbox for mailbox in mailboxes if not mailbox.put(body)]
-            for mailbox in full:
-                mailbox.put_gap()
+            mailboxes, full = [], 0
+            for channel in self._groups[name].channels:
+                if "!" in channel or not self._forward(channel, body):
+                    mailbox = self._mailboxes[channel]
+                    mailboxes.append(mailbox)
+                    if not mailbox.put(body):
+                        mailbox.put_gap()
+                        full += 1
             wake(mailboxes)
         if full:
-            text = "%s of %s channels over capacity in group %s"
-            logger.info(text, len(full), len(mailboxes), name)
+            logger.info("%s of %s channels over capacity in group %s", full, len(mailboxes), name)
 
     async def receive(self, channel: str) -> bytes:
         while True:
-            self.follow()
             with self._lock:
                 self._sweep()
                 mailbox = self._mailbox(channel)
@@ -224,6 +222,7 @@ class Router:
                     mailbox.waiters.discard(waiter)
                     mailbox.touch(was_cancelled=True)
                 raise
+            self.follow()
 
     def add(self, name: str, channel: str) -> Group:
         with self._lock:

@@ -192,7 +192,9 @@ class GossipChannelLayer(BaseChannelLayer):  # type: ignore[misc]
         await asyncio.sleep(0)
 
     def _router(self) -> Router:
-        # A forked child must not use the channels of its parent.
+        if self._cached_router is not None and not self._cached_router.node.closed:
+            return self._cached_router
+        # A forked child, in which the node counts as closed, must not use its parent's channels.
         if self._cached_router is None or self._cached_router.pid != os.getpid():
             key = (self._backplane.identity, self.prefix)
             with setup_lock():
