@@ -333,9 +333,11 @@ fn replacement_that_never_met_the_lost_voters_recovers() {
 fn replacement_that_meets_the_last_voter_only_briefly_recovers() {
     for seed in seeds(4) {
         let mut world = deployment(seed, 3);
+        world.resign(2, NAME);
+        world.run(SECOND);
         [0, 1].into_iter().for_each(|node| world.lose_host(node));
-        world.registry.removal_delay = 15 * SECOND;
-        world.run(8 * SECOND);
+        // Only node 2 has seen the lost voters listed.
+        world.run(LONG);
         let replacement = start(&mut world);
         let has_voters = |w: &World| !w.nodes[replacement].engine.voters(NAME).unwrap().is_empty();
         assert!(world.run_until(LONG, MS, has_voters), "seed {seed}");
