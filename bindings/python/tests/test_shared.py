@@ -115,16 +115,29 @@ def test_wrong_arguments_change_nothing(open_node: Open) -> None:
     assert not node.shared_entries()
 
 
-def test_callback_that_reads_the_default_before_the_sync_causes_a_warning(
-    node: Node, open_node: Open, capfd: pytest.CaptureFixture[str]
+@pytest.mark.slow
+def test_only_a_value_that_is_not_read_again_after_the_sync_causes_a_warning(
+    node: Node, open_node: Open
 ) -> None:
     node.wait_synced(PATIENCE)
-    node.share("flag", True)
+    node.share("flags/a", True)
+    node.share("flags/b", True)
     reads: queue.Queue[bool] = queue.Queue()
-    late = open_node(node)
-    with late.view_shared("flag", added=lambda _: reads.put(late.shared_value("flag", False))):
-        was_early = not reads.get(timeout=PATIENCE)
-    assert ("was read before this node was synced" in capfd.readouterr().err) == was_early
+    for _ in range(50):
+        # The callbacks race with the sync, and nearly always win.
+        late = open_node(node)
+        warnings = late.changes(kinds=Kind.WARNING)
+        view = late.view_shared(
+            "flags/", added=lambda row, late=late: reads.put(late.shared_value(row.key, False))
+        )
+        if [reads.get(timeout=PATIENCE), reads.get(timeout=PATIENCE)] == [False, False]:
+            break
+        late.close()
+    with view, warnings:
+        late.wait_synced(PATIENCE)
+        assert late.shared_value("flags/a", False)
+        (warning,) = warnings.take(timeout=PATIENCE)
+    assert '"flags/b" was read only before' in warning.text
 
 
 def test_shared_value_reads_an_enum(node: Node) -> None:

@@ -10,6 +10,7 @@
 
 mod carrying;
 mod draft;
+mod early_reads;
 pub mod index;
 pub(crate) mod mark;
 mod refusal;
@@ -43,6 +44,7 @@ pub(super) struct Shared {
     pub(super) index: RwLock<Index>,
     changes: Mutex<Changes>,
     startup: startup::Startup,
+    early_reads: early_reads::EarlyReads,
     saving: saving::Saving,
 }
 

@@ -13,24 +13,19 @@ use crate::store::shared::index::{DEFAULT_STAMP, Index};
 use crate::store::{SetRequest, Store};
 use crate::time::Time;
 
-/// `defaults` and `is_hiding` change only under the write lock of the index.
+/// Changes only under the write lock of the index.
 #[derive(Debug)]
 pub(super) struct Startup {
     /// The defaults that wait for the first sync; `None` after it.
     defaults: Mutex<Option<Index>>,
     has_restored: AtomicBool,
     is_hiding: AtomicBool,
-    has_warned_of_early_read: AtomicBool,
 }
 
 impl Default for Startup {
     fn default() -> Startup {
-        Startup {
-            defaults: Mutex::new(Some(Index::default())),
-            has_restored: AtomicBool::new(false),
-            is_hiding: AtomicBool::new(false),
-            has_warned_of_early_read: AtomicBool::new(false),
-        }
+        let (has_restored, is_hiding) = Default::default();
+        Startup { defaults: Mutex::new(Some(Index::default())), has_restored, is_hiding }
     }
 }
 
@@ -56,38 +51,6 @@ impl Store {
     /// Whether subscriptions get no shared values yet. The caller holds the lock of the index.
     pub(in crate::store) fn is_hiding_shared(&self) -> bool {
         self.shared.startup.is_hiding.load(Ordering::Relaxed)
-    }
-
-    /// Handles a read that has failed because this node is not synced. Warns once if a subscription
-    /// has already been given the value, and returns that warning.
-    ///
-    /// A change callback that reads the key gets its default, and is not called again at the sync.
-    /// The application would keep that default until the value changes.
-    pub(crate) fn warn_of_early_read(
-        &self,
-        now: Time,
-        key: &str,
-        is_prefix: bool,
-    ) -> Option<String> {
-        let has_warned = &self.shared.startup.has_warned_of_early_read;
-        if has_warned.load(Ordering::Relaxed) {
-            return None;
-        }
-        let index = self.shared.index.read();
-        let was_offered = |entry: &&Entry| entry.is_visible(now) && self.hub.watches_shared(entry);
-        let offered = index.find(key, is_prefix).find(was_offered);
-        let name = shown(offered.filter(|_| !self.is_hiding_shared())?.key());
-        drop(index);
-        if has_warned.swap(true, Ordering::Relaxed) {
-            return None;
-        }
-        let text = format!(
-            "the shared value {name} was read before this node was synced, so the read has failed \
-             or returned its default, and change callbacks will not run again at the sync; call \
-             wait_synced before you subscribe, or use the value that the callback receives"
-        );
-        self.warn_shared("early_read", Status::NotReady, &text);
-        Some(text)
     }
 
     /// Writes a value that loses to every real write or deletion, unless the key has a version.

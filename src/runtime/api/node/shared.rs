@@ -158,13 +158,15 @@ impl Node {
     /// The application's read of one shared value, or of all with a prefix.
     pub(crate) fn read_shared(&self, key: &str, is_prefix: bool) -> Result<Vec<EntryView>> {
         let (store, now) = (self.current_store(false)?, clock::now());
-        store.get_shared(now, key, is_prefix).inspect_err(|error| {
-            if error.status() == Status::NotReady
-                && let Some(warning) = store.warn_of_early_read(now, key, is_prefix)
-            {
-                stderr::warn_if_unread(store, &warning);
+        let found = store.get_shared(now, key, is_prefix);
+        match &found {
+            Ok(_) => store.note_synced_read(key, is_prefix),
+            Err(error) if error.status() == Status::NotReady => {
+                store.note_early_read(now, key, is_prefix);
             }
-        })
+            Err(_) => {}
+        }
+        found
     }
 
     /// Reads a shared value, such as a feature flag. Returns `default` if the key has no value, the
