@@ -329,19 +329,63 @@ fn replacement_that_never_met_the_lost_voters_recovers() {
     }
 }
 
+/// Loses all hosts but the last, whose node remains a voter but no longer campaigns.
+fn lose_all_but_the_last(world: &mut World) -> usize {
+    let last = world.nodes.len() - 1;
+    world.resign(last, NAME);
+    world.run(SECOND);
+    (0..last).for_each(|node| world.lose_host(node));
+    last
+}
+
+/// Starts a candidate, and lets the last voter leave as soon as it has passed on the voter set.
+fn hand_over(seed: u64, world: &mut World, last: usize) {
+    let new = start(world);
+    let has_voters = |w: &World| !w.nodes[new].engine.voters(NAME).unwrap().is_empty();
+    assert!(world.run_until(LONG, MS, has_voters), "seed {seed}");
+    world.leave(last);
+}
+
 #[test]
 fn replacement_that_meets_the_last_voter_only_briefly_recovers() {
-    for seed in seeds(4) {
-        let mut world = deployment(seed, 3);
-        world.resign(2, NAME);
-        world.run(SECOND);
-        [0, 1].into_iter().for_each(|node| world.lose_host(node));
-        // Only node 2 has seen the lost voters listed.
+    // The identities of the larger set need more frames than a handover has round trips.
+    for (seed, replicas) in seeds(2).into_iter().zip([3, 32]) {
+        let mut world = deployment(seed, replicas);
+        // Otherwise the replacement would see the lost voters listed itself.
+        world.registry.removal_delay = SECOND;
+        let last = lose_all_but_the_last(&mut world);
         world.run(LONG);
-        let replacement = start(&mut world);
-        let has_voters = |w: &World| !w.nodes[replacement].engine.voters(NAME).unwrap().is_empty();
-        assert!(world.run_until(LONG, MS, has_voters), "seed {seed}");
-        world.leave(2);
+        hand_over(seed, &mut world, last);
+        succession(seed, &mut world, 0);
+    }
+}
+
+#[test]
+fn report_counts_although_its_sender_is_dropped_during_an_outage() {
+    let mut world = deployment(0, 3);
+    world.registry.removal_delay = LONG;
+    let last = lose_all_but_the_last(&mut world);
+    world.dns.down = true;
+    world.run(10 * SECOND);
+    hand_over(0, &mut world, last);
+    [1, last].into_iter().for_each(|node| omit(&mut world, node));
+    world.run(5 * SECOND);
+    world.dns.down = false;
+    world.run(2 * LONG);
+    assert_eq!(the_leader(0, &world), 3);
+}
+
+#[test]
+fn leader_counts_as_listed_although_those_answers_omit_the_newcomer() {
+    for seed in seeds(3) {
+        let mut world = deployment(seed, 1);
+        world.registry.removal_delay = Duration::ZERO;
+        omit(&mut world, 1);
+        let new = start(&mut world);
+        world.run(4 * SECOND);
+        world.lose_host(0);
+        world.run(world.registry.ttl);
+        list_again(&mut world, new);
         succession(seed, &mut world, 0);
     }
 }

@@ -79,9 +79,6 @@ impl World {
     }
 
     fn note_witnessed(&mut self, asker: usize, listed: &[SocketAddr]) {
-        if !listed.contains(&self.nodes[asker].address) {
-            return;
-        }
         let mut witnessed = self.registry.witnessed.remove(&asker).unwrap_or_default();
         for (number, node) in self.nodes.iter().enumerate() {
             let known = self.nodes[asker].store.members.get(node.nonce);

@@ -200,14 +200,16 @@ impl Peers {
         self.track(life).liveness = Liveness::Retired;
     }
 
-    /// Builds a `VOTERS` frame, with what this node knows about the voters.
+    /// Builds the `VOTERS` frames with what this node knows about the voters. The receiver cannot
+    /// meet the voters that are not alive, so there are enough frames to name them all. A query is
+    /// a single frame, because each query gets a reply.
     pub(super) fn report(
         &self,
         cx: &mut Context,
         name: &str,
         step: VotersStep,
         voters: &Voters,
-    ) -> VotersUpdate {
+    ) -> Vec<VotersUpdate> {
         let (mut terminated, mut expired, mut others) = (0, 0, Vec::new());
         for (at, life) in voters.iter().enumerate() {
             match self.all.get(&life) {
@@ -218,18 +220,36 @@ impl Peers {
                 peer => others.extend(peer),
             }
         }
-        // Repeated queries then collect the identities that do not fit one frame.
+        // Repeated queries then collect the identities that are left out.
         others.shuffle(&mut cx.rng);
         others.sort_by_key(|peer| peer.is_alive());
-        let mut size = 0;
-        let identities = (others.iter().filter_map(|peer| peer.identity.clone()))
-            .take_while(|identity| {
+        let named =
+            others.iter().filter_map(|peer| Some((peer.identity.as_ref()?, peer.is_alive())));
+        let mut named = named.peekable();
+        let mut frames = Vec::new();
+        loop {
+            let (mut size, mut identities) = (0, Vec::new());
+            while let Some((identity, _)) = named.next_if(|(identity, _)| {
                 size += VoterIdentity::OVERHEAD + identity.id.as_str().len();
                 size <= IDENTITIES_SIZE_MAX
-            })
-            .collect();
-        let (name, voters) = (name.to_owned(), voters.clone());
-        VotersUpdate { name, step, voters, terminated, expired, identities, registry: None }
+            }) {
+                identities.push(identity.clone());
+            }
+            debug_assert!(!identities.is_empty() || named.peek().is_none(), "any identity fits");
+            let (name, voters) = (name.to_owned(), voters.clone());
+            frames.push(VotersUpdate {
+                name,
+                step,
+                voters,
+                terminated,
+                expired,
+                identities,
+                registry: None,
+            });
+            if step == VotersStep::Query || named.peek().is_none_or(|(_, is_alive)| *is_alive) {
+                return frames;
+            }
+        }
     }
 
     /// Learns about departed voters from another member. Suppose that A crashes, and a rollout

@@ -168,11 +168,13 @@ impl Voter {
 
     /// Sends this node's configuration.
     pub(super) fn send_voters(&self, cx: &mut Context, to: Vec<LifeId>, step: VotersStep) {
-        if !to.is_empty() {
-            let mut update = self.peers.report(cx, &self.field.name, step, self.machine.voters());
-            let is_sponsor = self.machine.is_serving() && !self.is_excluded(cx);
+        if to.is_empty() {
+            return;
+        }
+        let is_sponsor = self.machine.is_serving() && !self.is_excluded(cx);
+        for mut update in self.peers.report(cx, &self.field.name, step, self.machine.voters()) {
             update.registry = cx.members.registry.report(&update.identities, is_sponsor);
-            send(cx, to, &Frame::Voters(Box::new(update)));
+            send(cx, to.iter().copied(), &Frame::Voters(Box::new(update)));
         }
     }
 

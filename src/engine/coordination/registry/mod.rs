@@ -136,6 +136,9 @@ impl Registry {
     ) {
         let Some(asked_at) = self.asked_at.filter(|_| self.is_asking) else { return };
         self.is_asking = false;
+        // A member that this node has just met may be in the previous answer only.
+        self.registrants.refresh(cx, &self.name, &demand.voters);
+        self.registrants.note_listing(&self.listing);
         self.error = match answer {
             Ok(listing) if listing.endpoints.is_empty() => Some("it lists nobody".to_owned()),
             Ok(listing) => {
@@ -161,7 +164,7 @@ impl Registry {
                 cx.members.registry.review_by = Some(cx.now + lag);
             }
         }
-        self.registrants.refresh(cx, &self.name, &demand.voters);
+        self.registrants.note_listing(&self.listing);
         if self.error.is_none() && self.listing.contains(cx.members.local().claim.address) {
             self.standing.confirm(cx, asked_at, lag);
             self.registrants.on_answer(cx, &self.listing, asked_at, lag);

@@ -44,9 +44,10 @@ impl Registrant {
         Registrant { address, returns, presence: Presence::NeverListed, listed_with: Vec::new() }
     }
 
-    /// Accepts the report of another member if this listing confirms it.
-    fn check_report(&mut self, listing: &Listing) {
-        if !self.was_listed() && self.listed_with.iter().any(|other| listing.contains(*other)) {
+    /// Notes whether a listing contains this member, or confirms the report about it.
+    fn note_listing(&mut self, listing: &Listing) {
+        let mut addresses = self.listed_with.iter().chain([&self.address]);
+        if !self.was_listed() && addresses.any(|address| listing.contains(*address)) {
             self.presence = Presence::Listed;
         }
     }
@@ -98,8 +99,8 @@ impl Registrants {
     /// Learns from a `VOTERS` frame which voters obey the registry, and which of them were listed.
     ///
     /// Suppose that A and B are lost, D replaces A, and C is lost before it can lead. D has never
-    /// met A or B, and would wait for them for ever. The report travels with the configuration, so
-    /// that D cannot get one without the other.
+    /// met A or B, and would wait for them for ever. So the report travels with the configuration,
+    /// and not in an entry that may arrive later.
     pub(super) fn on_voters(
         &mut self,
         cx: &mut Context,
@@ -127,10 +128,16 @@ impl Registrants {
             let known = self.all.entry(life).or_insert_with(|| Registrant::new(address, 0));
             if known.address == address && named(report.listed).any(|voter| voter.life == life) {
                 known.listed_with.clone_from(&listed_with);
-                known.check_report(listing);
             }
+            known.note_listing(listing);
             cx.members.registry.registrations.insert(life, known.registration());
         }
+    }
+
+    /// Notes which members were listed. Unlike an absence, that needs no answer that lists this
+    /// node, whose cache may be older than the node itself.
+    pub(super) fn note_listing(&mut self, listing: &Listing) {
+        self.all.values_mut().for_each(|known| known.note_listing(listing));
     }
 
     /// What elections pass on to other participants.
@@ -147,7 +154,6 @@ impl Registrants {
         lag: Duration,
     ) {
         for (&life, known) in &mut self.all {
-            known.check_report(listing);
             let alive_now = is_alive(cx, life).then_some(cx.now);
             known.presence = match known.presence {
                 _ if listing.contains(known.address) => Presence::Listed,
