@@ -53,14 +53,14 @@ impl Congestion {
         self.samples[0].min(self.samples[1])
     }
 
-    /// Whether packets wait in a queue, for longer than jitter and timers explain.
-    fn has_queue(&self) -> bool {
-        self.is_queueing_delay(self.rtt())
+    /// The RTT without queues; zero until it is measured.
+    pub(super) fn rtt_min(&self) -> Duration {
+        if self.rtt_min == Duration::MAX { Duration::ZERO } else { self.rtt_min }
     }
 
-    /// Whether a round trip of this length has waited in a queue.
-    pub(super) fn is_queueing_delay(&self, rtt: Duration) -> bool {
-        rtt.saturating_sub(HOP_MIN) * 2 / 3 > self.rtt_min
+    /// Whether packets wait in a queue, for longer than jitter and timers explain.
+    fn has_queue(&self) -> bool {
+        self.rtt().saturating_sub(HOP_MIN) * 2 / 3 > self.rtt_min
     }
 
     /// Notes a datagram that the receiver acknowledges without delay.

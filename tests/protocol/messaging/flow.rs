@@ -71,6 +71,26 @@ fn lane_that_loses_the_shared_uplink_to_a_tcp_lane_keeps_its_backlog() {
     }
 }
 
+/// A large frame takes these receivers many RTTs, which must not look like a shared slow link.
+#[test]
+fn receivers_with_spare_capacity_do_not_wait_for_a_slow_receiver() {
+    let mut test = Test::new(0, 5, 4 << 20);
+    test.world.net.bandwidth = 3e6;
+    test.world.nodes[1].tcp_blocked = true;
+    let mut accepted = 0;
+    for _ in 0..100 {
+        // Node 1 runs only for an instant between pauses, in which it acknowledges one window.
+        test.world.pause(1, 200 * MS - MS / 100);
+        for _ in 0..4 {
+            accepted += usize::from(test.send(To::All, 50_000).is_ok());
+            test.run(50 * MS);
+        }
+    }
+    assert_eq!(accepted, 400);
+    test.run(30 * SECOND);
+    assert_eq!(test.gaps_and_owed(2), (0, 0));
+}
+
 #[test]
 fn stalled_receiver_keeps_a_backlog_that_a_slow_receiver_needs_too() {
     let mut test = Test::new(0, 3, 1 << 20);
