@@ -19,7 +19,7 @@ from typing import TYPE_CHECKING, Any, Awaitable, Callable, Mapping, Pattern
 
 import msgpack  # type: ignore
 from channels.exceptions import ChannelFull, MessageTooLarge  # type: ignore
-from channels.layers import BaseChannelLayer, channel_layers  # type: ignore
+from channels.layers import BaseChannelLayer  # type: ignore
 
 from . import backplanes, errors
 from ._backplane import TIMEOUT, Backplane, Send, check_ordered, logger, setup_lock
@@ -252,6 +252,9 @@ async def lifespan(
 
     Add it to your ``ProtocolTypeRouter`` under the key ``"lifespan"``.
     """
+    # Imported here, because the layer itself needs nothing of Channels but its base class.
+    from channels.layers import channel_layers
+
     await receive()
     try:
         for alias in channel_layers.configs:
