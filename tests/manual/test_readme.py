@@ -527,7 +527,7 @@ def test_index_links_every_user_page(index):
 
 def test_each_warning_has_the_heading_that_it_links_to():
     code = "".join(path.read_text(encoding="utf-8") for path in (ROOT / "src").rglob("*.rs"))
-    causes = set(re.findall(r'\.warn(?:_now|_of_unfinished_work)?\(\s*"(\w+)"', code))
+    causes = set(re.findall(r'\.warn(?:_now|_shared|_of_unfinished_work)?\(\s*"(\w+)"', code))
     headings = re.findall(r"^### `(\w+)`$", prose(ROOT / "docs" / "troubleshooting.md"), re.M)
     assert causes and sorted(causes) == sorted(headings)
 
