@@ -111,8 +111,8 @@ impl History {
             any(&|to| ledger.were_separated((from, to)) && is_final((from, to)))
                 .then_some(Limit::Separation)
         };
-        // If the listener has missed the sender's exit, a member that has seen it reports the gap in
-        // its own name.
+        // If the listener has missed the sender's exit, a member that has seen it reports the gap
+        // in its own name.
         let is_witness =
             |node: usize| ledger.has_seen_exit(node, from) || ledger.were_separated((node, from));
         let has_proxy_gap = |to: usize| {
