@@ -131,7 +131,7 @@ impl Store {
     fn report_overrun(&self, now: Time, seat: &Seat) {
         let mut state = seat.state.lock();
         // A successor can start about a tenth of a lease after the term has ended.
-        let (held, grace) = (state.term(), state.lease / 10);
+        let (held, grace) = (state.term(), state.work.lease / 10);
         let Some((term, late)) = state.work.take_overrun(now, held, grace) else { return };
         drop(state);
         let text = format!(

@@ -57,7 +57,6 @@ struct SeatState {
     /// An error: this node is no candidate any more.
     pub tenure: Result<Option<Tenure>>,
     pub work: Work,
-    pub lease: Duration,
     has_led: bool,
 }
 
@@ -85,7 +84,7 @@ impl Seat {
     }
 
     fn with_work(id: u64, name: &str, work: Work) -> Seat {
-        let state = SeatState { tenure: Ok(None), work, lease: Duration::ZERO, has_led: false };
+        let state = SeatState { tenure: Ok(None), work, has_led: false };
         Seat { id, name: name.to_owned(), state: Mutex::new(state) }
     }
 
@@ -252,7 +251,7 @@ impl Store {
 
     /// Tracks a seat until [`Store::end_seat`].
     pub(crate) fn add_seat(&self, seat: Arc<Seat>, lease: Duration) {
-        seat.state.lock().lease = lease;
+        seat.state.lock().work.lease = lease;
         self.job_failures.forget_ended(&seat.name);
         self.seats.lock().push(seat);
     }

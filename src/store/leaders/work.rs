@@ -13,7 +13,7 @@ use crate::time::Time;
 pub enum Intent {
     /// Campaign, or renew the lease.
     Lead {
-        /// The watchdog's deadline, at which the engine must ask again.
+        /// When the engine must ask again, such as at the watchdog's deadline.
         until: Time,
     },
     /// Vote, but do not campaign. A current term ends for this reason, and its lease runs out.
@@ -54,6 +54,7 @@ struct Running {
 pub(super) struct Work {
     /// `None` for a plain candidate, which keeps its lease until it resigns.
     pub job: Option<JobOptions>,
+    pub lease: Duration,
     /// The job was told to stop for good.
     pub is_stopped: bool,
     /// The candidacy ends without a sign that the work has stopped.
@@ -86,8 +87,17 @@ impl Work {
             };
         };
         let is_in_use = self.running_term() == held;
-        if self.job.is_some() && !is_in_use && (self.running.is_some() || !self.may_use(term)) {
-            return Intent::Release;
+        if self.job.is_some() && !is_in_use {
+            if !self.may_use(term) {
+                return Intent::Release;
+            }
+            // A leader that outlasts a rival moves directly to a higher term. Its previous work
+            // needs time to stop, but must not keep the job from running elsewhere if it hangs.
+            if let Some(previous) = &mut self.running {
+                previous.ended_at = previous.ended_at.min(now);
+                let until = previous.ended_at + self.lease;
+                return if now < until { Intent::Lead { until } } else { Intent::Release };
+            }
         }
         let Some(watchdog) = self.job.and_then(|job| job.watchdog) else {
             return Intent::Lead { until: Time::NEVER };

@@ -1,8 +1,11 @@
 //! Leaders: who leads after a crash, a cut or a restart, and that no two leases overlap.
 
+use std::sync::Arc;
 use std::time::Duration;
 
+use cluster_gossip::model::JobOptions;
 use cluster_gossip::model::event::kind;
+use cluster_gossip::store::leaders::Seat;
 use cluster_gossip::{ErrorKind, LeaderOptions};
 use gossip_sim::run::{MS, SECOND, at_rest, must, seeds};
 use gossip_sim::world::{Latency, Network, World};
@@ -187,6 +190,32 @@ fn without_a_quorum_the_incumbent_outlasts_an_isolated_follower_in_a_higher_term
         world.run(20 * SECOND);
         assert_eq!(the_leader(seed, &world), leader, "seed {seed}");
         assert!(world.nodes[leader].leads(world.now, NAME).unwrap().0 > rival_term, "seed {seed}");
+    }
+}
+
+#[test]
+fn without_a_quorum_the_incumbent_has_one_lease_to_restart_its_job() {
+    for (seed, stop_time) in seeds(4).into_iter().zip([500 * MS, 3 * SECOND].into_iter().cycle()) {
+        let mut world = at_rest(seed, Network::default(), 3);
+        let store = world.nodes[0].store.clone();
+        let seat = Arc::new(Seat::for_job(1, NAME, JobOptions::new()));
+        let steady = |world: &World| world.nodes[0].clocks(world.now).steady;
+        let clocks = world.nodes[0].clocks(world.now);
+        world.nodes[0].seats.push((seat.clone(), options(0)));
+        world.call(0, |engine, now| engine.stand((now, clocks), seat.clone(), options(0))).unwrap();
+        world.run(2 * SECOND);
+        let first = store.take_term(steady(&world), &seat).unwrap().unwrap();
+        (1..3).for_each(|node| world.stand(node, NAME, options(0)).unwrap());
+        world.run(2 * SECOND);
+        world.partition(&[2]);
+        succession(seed, &mut world, 0);
+        world.heal();
+        let term = |world: &World| world.nodes[0].leads(world.now, NAME).map(|(term, _)| term);
+        assert!(world.run_until(20 * SECOND, MS, |world| term(world) != first), "seed {seed}");
+        world.run(stop_time);
+        store.finish_work(steady(&world), &seat, first);
+        world.run(5 * SECOND);
+        assert_eq!(the_leader(seed, &world) == 0, stop_time < options(0).lease, "seed {seed}");
     }
 }
 
