@@ -345,6 +345,7 @@ impl Engine {
             if news.has(News::BANS) {
                 let ids = self.retired.apply(cx);
                 self.leases.on_members_retired(cx, &ids);
+                self.registry.iter_mut().for_each(|it| it.on_members_retired(cx, &ids));
             }
             self.leases.on_news(cx, news);
             if self.leases.is_active() && (news.has(News::CANDIDATES) || news.has(News::VIEW)) {

@@ -26,8 +26,8 @@ pub(crate) struct Findings {
     /// For how long no listed member can have been hidden from this node. `None` if one may be
     /// hidden now, or if the last lookup proves nothing.
     pub all_reached_for: Option<Duration>,
-    /// Until when this node did not reach every listed member. `NEVER` while that lasts, and until
-    /// the first answer.
+    /// Until when a member that this node could not reach may consider itself listed. `NEVER` while
+    /// it is listed, and until the first answer.
     pub incomplete_until: Option<Time>,
     /// The registry has listed this node, and no longer does.
     pub is_dropped: bool,

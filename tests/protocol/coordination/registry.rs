@@ -8,7 +8,7 @@ use cluster_gossip::model::MemberStatus;
 use cluster_gossip::model::event::kind;
 use cluster_gossip::time::Time;
 use gossip_sim::run::{MS, SECOND, must, seeds};
-use gossip_sim::world::{Network, REGISTRY, World};
+use gossip_sim::world::{Network, REGISTRY, Start, World};
 
 use super::leaders::{NAME, check, elected, succession, the_leader};
 use crate::helpers::{listen, taken};
@@ -127,6 +127,48 @@ fn pod_that_starts_behind_a_partition_starts_no_second_election() {
         world.lose_host(0);
         succession(seed, &mut world, 0);
     }
+}
+
+#[test]
+fn replacement_waits_until_a_hidden_leader_must_know_of_its_drop() {
+    for seed in seeds(2) {
+        let mut world = deployment(seed, 1);
+        world.partition(&[0]);
+        let ttl = 30 * SECOND;
+        let new = world.start("new", &[], |s| {
+            s.registry = REGISTRY.to_owned();
+            s.registry_ttl = ttl;
+        });
+        world.stand(new, NAME, options()).unwrap();
+        world.run(LONG);
+        omit(&mut world, 0);
+        world.run(ttl + LEASE);
+        assert!(world.leaders(NAME).is_empty());
+        succession(seed, &mut world, 0);
+    }
+}
+
+#[test]
+fn answer_from_long_before_a_member_started_does_not_show_that_it_was_listed() {
+    let mut world = deployment(0, 2);
+    world.dns.down = true;
+    world.leave(0);
+    world.run(LONG);
+    let address = Some(world.nodes[0].address);
+    let seeds = vec![world.nodes[1].address.to_string()];
+    let start = Start { id: "new".to_owned(), seeds, address, ..Start::default() };
+    let new = world.spawn(start, |s| s.registry = REGISTRY.to_owned());
+    omit(&mut world, new);
+    world.stand(new, NAME, options()).unwrap();
+    world.run(10 * SECOND);
+    world.resign(1, NAME);
+    world.run(10 * SECOND);
+    world.stand(1, NAME, options()).unwrap();
+    world.run(10 * SECOND);
+    world.partition(&[new]);
+    world.dns.down = false;
+    world.run(LONG);
+    assert_eq!(the_leader(0, &world), new);
 }
 
 #[test]
@@ -298,6 +340,24 @@ fn registry_that_drops_a_live_member_is_not_trusted_until_that_member_exits() {
         world.call(1, |engine, now| engine.retire(now, &["p2".to_owned()])).unwrap();
         succession(seed, &mut world, 0);
     }
+}
+
+#[test]
+fn retiring_restores_the_trust_after_the_dropped_member_is_forgotten() {
+    let mut world = World::new(0, Network::default());
+    world.base.departed_grace = 10 * SECOND;
+    world.base.departed_record = LONG;
+    (0..3).for_each(|_| _ = start(&mut world));
+    world.run(LONG);
+    omit(&mut world, 2);
+    world.run(LONG);
+    world.lose_host(2);
+    world.run(5 * LONG);
+    let is_trusted = |w: &World| !w.nodes[0].engine.describe(w.now).contains("do not trust");
+    assert!(!is_trusted(&world));
+    world.call(1, |engine, now| engine.retire(now, &["p2".to_owned()])).unwrap();
+    world.run(2 * SECOND);
+    assert!(is_trusted(&world));
 }
 
 #[test]

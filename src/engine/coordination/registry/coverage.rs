@@ -72,7 +72,8 @@ impl Coverage {
         }
         let has_hidden = self.hidden(now).next().is_some();
         let until = &mut cx.members.registry.incomplete_until;
-        *until = if has_hidden { Some(Time::NEVER) } else { until.map(|until| until.min(now)) };
+        let ended = until.map(|until| until.min(now).max(self.hidden_until));
+        *until = if has_hidden { Some(Time::NEVER) } else { ended };
     }
 
     /// The listed endpoints at which a member may run that this node cannot reach.

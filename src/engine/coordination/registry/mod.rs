@@ -32,7 +32,7 @@ use crate::model::{LifeId, Listing};
 use crate::time::Time;
 use crate::wire::frame::VotersUpdate;
 use coverage::Coverage;
-use registrants::Registrants;
+use registrants::{Answer, Registrants};
 use standing::Standing;
 
 /// The lookup interval of a node that has campaigned. Members rely on each other's interval, so no
@@ -138,7 +138,7 @@ impl Registry {
         self.is_asking = false;
         // A member that this node has just met may be in the previous answer only.
         self.registrants.refresh(cx, &self.name, &demand.voters);
-        self.registrants.note_listing(&self.listing);
+        self.note_listing(cx);
         self.error = match answer {
             Ok(listing) if listing.endpoints.is_empty() => Some("it lists nobody".to_owned()),
             Ok(listing) => {
@@ -164,7 +164,7 @@ impl Registry {
                 cx.members.registry.review_by = Some(cx.now + lag);
             }
         }
-        self.registrants.note_listing(&self.listing);
+        self.note_listing(cx);
         if self.error.is_none() && self.listing.contains(cx.members.local().claim.address) {
             self.standing.confirm(cx, asked_at, lag);
             self.registrants.on_answer(cx, &self.listing, asked_at, lag);
@@ -188,7 +188,22 @@ impl Registry {
 
     /// Handles the part of `VOTERS` that concerns the registry.
     pub(crate) fn on_voters(&mut self, cx: &mut Context, from: LifeId, update: &VotersUpdate) {
-        self.registrants.on_voters(cx, from, update, &self.listing);
+        let answer = Answer { listing: &self.listing, is_recent: self.has_recent_answer(cx) };
+        self.registrants.on_voters(cx, from, update, answer);
+    }
+
+    /// Handles a request to retire the members with these IDs.
+    pub(crate) fn on_members_retired(&mut self, cx: &Context, ids: &[String]) {
+        self.registrants.on_retired(cx, ids);
+    }
+
+    fn has_recent_answer(&self, cx: &Context) -> bool {
+        cx.now <= self.answered_at + self.lag(cx)
+    }
+
+    fn note_listing(&mut self, cx: &Context) {
+        let answer = Answer { listing: &self.listing, is_recent: self.has_recent_answer(cx) };
+        self.registrants.note_listing(answer);
     }
 
     fn publish(&self, cx: &mut Context) {
@@ -234,7 +249,9 @@ impl Registry {
             cx.warn("registry", Status::BadSetting, || text.clone());
         }
         let hidden = self.coverage.hidden(cx.now).next();
-        let hidden = hidden.map(|at| format!("still lists {at}, where no member answers"));
+        let hidden = hidden.map(|at| {
+            format!("still lists {at}, where no member answers; remove it there if it is gone")
+        });
         cx.members.registry.obstacle = fault.or(hidden.map(sentence));
     }
 

@@ -7,7 +7,7 @@ use std::time::Duration;
 use super::statement;
 use crate::engine::context::Context;
 use crate::engine::members::registry::Registration;
-use crate::model::{LifeId, Listing, MemberStatus};
+use crate::model::{LifeId, Listing, MemberId, MemberStatus};
 use crate::time::Time;
 use crate::wire::frame::VotersUpdate;
 
@@ -27,6 +27,20 @@ enum Presence {
     },
 }
 
+/// The last complete answer.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Answer<'a> {
+    pub listing: &'a Listing,
+    /// It is no older than a cached answer can be.
+    pub is_recent: bool,
+}
+
+#[derive(Debug)]
+struct Witness {
+    id: MemberId,
+    label: String,
+}
+
 #[derive(Debug)]
 struct Registrant {
     address: SocketAddr,
@@ -44,9 +58,12 @@ impl Registrant {
         Registrant { address, returns, presence: Presence::NeverListed, listed_with: Vec::new() }
     }
 
-    /// Notes whether a listing contains this member, or confirms the report about it.
-    fn note_listing(&mut self, listing: &Listing) {
-        let mut addresses = self.listed_with.iter().chain([&self.address]);
+    /// Notes whether an answer lists this member, or confirms the report about it.
+    ///
+    /// Suppose that B takes over A's address during a name server outage. The last answer has that
+    /// address, but B has never seen itself listed, and so would not stop when it is dropped.
+    fn note_listing(&mut self, Answer { listing, is_recent }: Answer<'_>) {
+        let mut addresses = self.listed_with.iter().chain(is_recent.then_some(&self.address));
         if !self.was_listed() && addresses.any(|address| listing.contains(*address)) {
             self.presence = Presence::Listed;
         }
@@ -68,9 +85,9 @@ fn is_alive(cx: &Context, life: LifeId) -> bool {
 #[derive(Debug, Default)]
 pub(super) struct Registrants {
     all: BTreeMap<LifeId, Registrant>,
-    /// The members that kept running after the registry dropped them, with their labels. They show
-    /// that it filters by health, so it may also drop the other side of a partition.
-    witnesses: BTreeMap<LifeId, String>,
+    /// The members that kept running after the registry dropped them. They show that it filters by
+    /// health, so it may also drop the other side of a partition.
+    witnesses: BTreeMap<LifeId, Witness>,
 }
 
 impl Registrants {
@@ -106,7 +123,7 @@ impl Registrants {
         cx: &mut Context,
         from: LifeId,
         update: &VotersUpdate,
-        listing: &Listing,
+        answer: Answer<'_>,
     ) {
         let name_hash = cx.members.registry.name_hash;
         let Some(report) = update.registry.filter(|it| Some(it.name_hash) == name_hash) else {
@@ -129,15 +146,15 @@ impl Registrants {
             if known.address == address && named(report.listed).any(|voter| voter.life == life) {
                 known.listed_with.clone_from(&listed_with);
             }
-            known.note_listing(listing);
+            known.note_listing(answer);
             cx.members.registry.registrations.insert(life, known.registration());
         }
     }
 
     /// Notes which members were listed. Unlike an absence, that needs no answer that lists this
     /// node, whose cache may be older than the node itself.
-    pub(super) fn note_listing(&mut self, listing: &Listing) {
-        self.all.values_mut().for_each(|known| known.note_listing(listing));
+    pub(super) fn note_listing(&mut self, answer: Answer<'_>) {
+        self.all.values_mut().for_each(|known| known.note_listing(answer));
     }
 
     /// What elections pass on to other participants.
@@ -175,7 +192,9 @@ impl Registrants {
                 && since + lag < member.peer.contact().heard.min(asked_at)
                 && self.witnesses.len() < WITNESSES_MAX
             {
-                self.witnesses.insert(life, member.claim.label());
+                let witness =
+                    Witness { id: member.claim.life.id.clone(), label: member.claim.label() };
+                self.witnesses.insert(life, witness);
             }
         }
     }
@@ -191,7 +210,14 @@ impl Registrants {
 
     /// A member that shows that the registry cannot be trusted.
     pub(super) fn witness(&self) -> Option<&String> {
-        self.witnesses.values().next()
+        self.witnesses.values().next().map(|witness| &witness.label)
+    }
+
+    /// Retires the witnesses whose member records have expired. The others follow their records.
+    pub(super) fn on_retired(&mut self, cx: &Context, ids: &[String]) {
+        self.witnesses.retain(|life, witness| {
+            cx.members.claim(*life).is_some() || !ids.iter().any(|id| id == witness.id.as_str())
+        });
     }
 
     /// The absent voters, and for how long each must have known of its absence.
