@@ -30,6 +30,12 @@ impl Members {
             && self.role_of(life).is_listed()
     }
 
+    /// Whether a member is on another host, judging by its IP address.
+    pub(crate) fn is_off_host(&self, life: LifeId) -> bool {
+        let own = self.local().claim.address.ip();
+        self.table.get(&life).is_some_and(|member| member.claim.address.ip() != own)
+    }
+
     /// The present members of a zone; all members unless zones apply.
     pub(crate) fn ring_of(&self, zone: ZoneId) -> Option<&Ring> {
         if self.zones.apply() { self.zones.ring(zone) } else { Some(&self.ring) }

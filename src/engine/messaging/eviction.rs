@@ -23,14 +23,20 @@ struct Group {
 pub(super) fn choose(cx: &Context, lanes: &[(LifeId, &Sender)]) -> Vec<LifeId> {
     let is_kept = |life: LifeId| cx.store.members.is_in_grace(life);
     let is_stopped = |life: LifeId, lane: &Sender| is_kept(life) || lane.is_stalled(cx, life);
-    let slow =
-        lanes.iter().filter(|it| it.1.has_slow_path(cx, it.0) && !is_stopped(it.0, it.1)).count();
+    let slow = lanes.iter().filter(|it| it.1.has_slow_path(cx, it.0) && !is_stopped(it.0, it.1));
+    let slow_off_host = slow.clone().filter(|it| cx.members.is_off_host(it.0)).count();
+    let slow = slow.count();
     let mut groups: BTreeMap<u64, Group> = BTreeMap::new();
     for &(life, lane) in lanes {
         let Some(oldest) = lane.oldest() else { continue };
         // For example, A broadcasts to B on its own host, and to C and D over its slow uplink. C
-        // and D fall behind B, but it is A that has to slow down.
-        let is_link_shared = slow > 1 && 2 * slow >= oldest.receivers;
+        // and D fall behind B, but it is A that has to slow down. B does not use that link.
+        let (slow, receivers) = if cx.members.is_off_host(life) {
+            (slow_off_host, oldest.receivers_off_host)
+        } else {
+            (slow, oldest.receivers)
+        };
+        let is_link_shared = slow > 1 && 2 * slow >= receivers;
         if is_stopped(life, lane) || lane.is_lagging(cx) && !is_link_shared {
             let group = groups.entry(oldest.preceding).or_default();
             group.members.push(life);

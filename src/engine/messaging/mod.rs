@@ -202,6 +202,8 @@ impl Messaging {
         for (receivers, mut chunk) in chunks {
             chunk.bytes.shrink_to_fit();
             chunk.taken_at = cx.now;
+            chunk.receivers_off_host =
+                receivers.iter().filter(|life| cx.members.is_off_host(**life)).count();
             let chunk = Arc::new(chunk);
             for life in receivers {
                 if sending != Sending::Ended && is_reachable(cx, life) {

@@ -33,6 +33,8 @@ pub(crate) struct Chunk {
     pub preceding: u64,
     /// Number of members that it is addressed to.
     pub receivers: usize,
+    /// Number of those members that are on other hosts. The engine counts them.
+    pub receivers_off_host: usize,
     pub has_request: bool,
     /// When the engine took it from the buffer.
     pub taken_at: Time,
@@ -136,6 +138,7 @@ impl SendBuffer {
                 count: 0,
                 preceding,
                 receivers: receivers.len(),
+                receivers_off_host: 0,
                 has_request: false,
                 taken_at: Time::default(),
                 first_ack,

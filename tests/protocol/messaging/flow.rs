@@ -1,8 +1,10 @@
 //! Flow control: ordered sends, slow links, and senders that share a receiver.
 
+use std::net::SocketAddr;
+
 use cluster_gossip::{Status, To};
 use gossip_sim::run::{MS, SECOND, seeds};
-use gossip_sim::world::{Latency, Uplink};
+use gossip_sim::world::{Latency, Start, Uplink};
 
 use super::messages::{LARGE, Test};
 
@@ -69,6 +71,26 @@ fn lane_that_loses_the_shared_uplink_to_a_tcp_lane_keeps_its_backlog() {
         }
         assert_eq!(test.world.sum("direct_messages_dropped"), 0, "seed {seed}");
     }
+}
+
+#[test]
+fn receivers_on_the_senders_host_do_not_hide_its_slow_uplink() {
+    let mut test = Test::new(0, 3, 1 << 20);
+    let sender = test.world.nodes[0].address;
+    for worker in 1..=3 {
+        let address = Some(SocketAddr::new(sender.ip(), sender.port() + worker));
+        let seeds = vec![sender.to_string()];
+        let start = Start { id: format!("w{worker}"), seeds, address, ..Start::default() };
+        let node = test.world.spawn(start, |_| ());
+        test.apps.listen(&mut test.world, node);
+    }
+    test.run(5 * SECOND);
+    test.world.net.uplink = Some(Uplink { rate: 250_000.0, queue: 100 * MS });
+    for _ in 0..400 {
+        assert!(matches!(test.send(To::All, 50_000), Ok(5) | Err(Status::Limit)));
+        test.run(50 * MS);
+    }
+    assert_eq!(test.world.sum("direct_messages_dropped"), 0);
 }
 
 /// A large frame takes these receivers many RTTs, which must not look like a shared slow link.

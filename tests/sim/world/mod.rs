@@ -404,7 +404,7 @@ impl World {
             self.send_message((sender, from), (to, target), (way, vanishes), bytes);
             return;
         }
-        let queued = self.uplink_delay(sender, bytes.len(), false);
+        let queued = self.uplink_delay(sender, to, bytes.len(), false);
         way += queued.unwrap_or_default();
         if !passes
             || vanishes
@@ -431,8 +431,17 @@ impl World {
     }
 
     /// Time that a packet spends on its sender's uplink; `None` if it is dropped there.
-    fn uplink_delay(&mut self, sender: usize, bytes: usize, is_stream: bool) -> Option<Duration> {
-        let Some(link) = self.net.uplink else { return Some(Duration::ZERO) };
+    fn uplink_delay(
+        &mut self,
+        sender: usize,
+        to: SocketAddr,
+        bytes: usize,
+        is_stream: bool,
+    ) -> Option<Duration> {
+        let leaves_host = to.ip() != self.nodes[sender].address.ip();
+        let Some(link) = self.net.uplink.filter(|_| leaves_host) else {
+            return Some(Duration::ZERO);
+        };
         let host = if self.net.shares_uplink { 0 } else { sender };
         self.uplinks.entry(host).or_default().add(self.now, link, bytes, is_stream)
     }
@@ -465,7 +474,7 @@ impl World {
             return self.fail(sender, to, Duration::from_secs(5), failure);
         }
         let length = Duration::from_secs_f64(bytes.len() as f64 / self.net.bandwidth);
-        let queued = self.uplink_delay(sender, bytes.len(), true).unwrap_or_default();
+        let queued = self.uplink_delay(sender, to, bytes.len(), true).unwrap_or_default();
         let mut at = self.now + way * 3 + length + queued;
         if self.net.shared {
             let taken = self.taken.entry(to).or_insert(START);
