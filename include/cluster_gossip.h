@@ -2122,7 +2122,8 @@ gossip_status gossip_shared_reject(gossip_node node,
 // Flag of gossip_send: skip this node's own listeners.
 #define GOSSIP_SEND_NO_SELF 0x2u
 // Flag of gossip_send: if the named member is dead but within its message_grace, queue the message
-// instead of failing. Without backplane=on, that happens even without this flag.
+// instead of failing. Without backplane=on, that happens even without this flag. A request to a
+// named member or to all listeners is queued too, and waits for these members until its timeout.
 #define GOSSIP_SEND_WITH_GRACE 0x4u
 
 // Listens on a topic of 1 to 246 bytes until gossip_unsubscribe. The queue gets a

@@ -229,5 +229,6 @@ const sendAny = C.GOSSIP_SEND_ANY
 const sendNoSelf = C.GOSSIP_SEND_NO_SELF
 
 // Flag of gossip_send: if the named member is dead but within its message_grace, queue the message
-// instead of failing. Without backplane=on, that happens even without this flag.
+// instead of failing. Without backplane=on, that happens even without this flag. A request to a
+// named member or to all listeners is queued too, and waits for these members until its timeout.
 const sendWithGrace = C.GOSSIP_SEND_WITH_GRACE

@@ -32,8 +32,8 @@ func ToAny() To { return To{flags: sendAny} }
 // ToMember selects the member with this ID.
 func ToMember(id string) To { return To{member: &id} }
 
-// ToMemberWithGrace is like [ToMember], but a message is queued for a dead member within its
-// MessageGrace even if the node is a backplane.
+// ToMemberWithGrace is like [ToMember], but a message or request is queued for a dead member within
+// its MessageGrace, even if the node is a backplane.
 func ToMemberWithGrace(id string) To { return To{member: &id, flags: sendWithGrace} }
 
 // ToKey selects the listening member that owns a routing key, by the hash and weights of

@@ -30,7 +30,8 @@ pub const GOSSIP_SEND_ANY: u32 = 1u32;
 /// Flag of gossip_send: skip this node's own listeners.
 pub const GOSSIP_SEND_NO_SELF: u32 = 2u32;
 /// Flag of gossip_send: if the named member is dead but within its message_grace, queue the message
-/// instead of failing. Without backplane=on, that happens even without this flag.
+/// instead of failing. Without backplane=on, that happens even without this flag. A request to a
+/// named member or to all listeners is queued too, and waits for these members until its timeout.
 pub const GOSSIP_SEND_WITH_GRACE: u32 = 4u32;
 
 const SEND_FLAGS: u32 = GOSSIP_SEND_ANY | GOSSIP_SEND_NO_SELF | GOSSIP_SEND_WITH_GRACE;
@@ -59,8 +60,10 @@ pub(super) unsafe fn recipients<'a>(member: *const c_char, flags: u32) -> Result
         (Some(_), _) => {
             return Err(invalid("a message to a named member cannot exclude this node"));
         }
+        (None, 0) if with_grace => To::AllWithGrace,
         (None, 0) => To::All,
         (None, GOSSIP_SEND_ANY) => To::Any,
+        (None, GOSSIP_SEND_NO_SELF) if with_grace => To::OthersWithGrace,
         (None, GOSSIP_SEND_NO_SELF) => To::Others,
         (None, _) => To::AnyOther,
     })

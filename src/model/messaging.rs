@@ -20,9 +20,13 @@ pub enum To<'a> {
     Key(&'a [u8]),
     /// Like [`To::Key`], but as if this node did not listen.
     OtherByKey(&'a [u8]),
-    /// Like [`To::Member`], but a message is queued for a dead member within its `message_grace`
-    /// even with `backplane=on`.
+    /// Like [`To::Member`], but a message or request is queued for a dead member within its
+    /// `message_grace`, even with `backplane=on`.
     MemberWithGrace(&'a str),
+    /// Like [`To::All`], but a request also waits for dead members within their `message_grace`.
+    AllWithGrace,
+    /// Like [`To::AllWithGrace`], but never a listener of this node.
+    OthersWithGrace,
 }
 
 impl<'a> To<'a> {
@@ -46,7 +50,15 @@ impl<'a> To<'a> {
     }
 
     pub(crate) fn excludes_self(self) -> bool {
-        matches!(self, To::Others | To::AnyOther | To::OtherByKey(_))
+        matches!(self, To::Others | To::OthersWithGrace | To::AnyOther | To::OtherByKey(_))
+    }
+
+    pub(crate) fn is_broadcast(self) -> bool {
+        matches!(self, To::All | To::Others | To::AllWithGrace | To::OthersWithGrace)
+    }
+
+    pub(crate) fn is_with_grace(self) -> bool {
+        matches!(self, To::MemberWithGrace(_) | To::AllWithGrace | To::OthersWithGrace)
     }
 }
 

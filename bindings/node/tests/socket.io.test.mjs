@@ -61,6 +61,7 @@ test("invalid options are reported", async (t) => {
     [{ node, requestsTimeout: 0 }, /requestsTimeout/],
     [{ node, onGap: "reload" }, /onGap/],
     [{ node, ordered: "no" }, /ordered must be true or false, got "no"/],
+    [{ node, waitForUnreachable: 1 }, /waitForUnreachable must be true or false, got 1/],
     [{ node }, /already listens/],
   ]) {
     assert.throws(() => new Server({ adapter: createAdapter(options) }), { ...INVALID, message });
@@ -159,6 +160,22 @@ slowTest("a request skips a server that stops, and reports a silent server", asy
   assert.deepEqual(await a.io.serverSideEmitWithAck("ask"), [["b"]]);
   const [impatient] = await servers(t, 2, { requestsTimeout: 50 });
   await assert.rejects(impatient.io.serverSideEmitWithAck("ask"), /only 0 responses .* of 1/);
+});
+
+slowTest("with waitForUnreachable, an outage gives no partial result", async (t) => {
+  const cluster = await start(t, 2, { messageGrace: "5m" });
+  const options = { waitForUnreachable: true, requestsTimeout: 60_000 };
+  const [a, b] = await Promise.all(cluster.nodes.map((node) => serve(t, { node, ...options })));
+  for (const { client } of [a, b]) client.on("poll", (answer) => answer("yes"));
+  cluster.partition([a.node], [b.node]);
+  const early = a.io.fetchSockets();
+  await cluster.waitConverged();
+  assert.deepEqual(a.node.listeners("socket.io"), [a.node.id]);
+  const late = a.io.timeout(60_000).emitWithAck("poll");
+  await assert.rejects(a.io.timeout(50).fetchSockets(), /only 0 responses received out of 1/);
+  cluster.heal();
+  assert.equal((await early).length, 2);
+  assert.deepEqual(await late, ["yes", "yes"]);
 });
 
 slowTest("dynamic namespaces may be long, and missing on some servers", async (t) => {

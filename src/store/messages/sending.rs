@@ -56,8 +56,8 @@ impl<'a> Outgoing<'a> {
             To::Member(id) | To::MemberWithGrace(id) => {
                 format!("member {} is not present, or does not {to_do}", shown(id))
             }
-            To::Others | To::AnyOther => format!("no other member {does}"),
-            To::All | To::Any => format!("no member {does}"),
+            To::Others | To::OthersWithGrace | To::AnyOther => format!("no other member {does}"),
+            To::All | To::AllWithGrace | To::Any => format!("no member {does}"),
             To::Key(_) => format!("no member with a weight above 0 {does}"),
             To::OtherByKey(_) => format!("no other member with a weight above 0 {does}"),
         };
@@ -222,7 +222,7 @@ impl Store {
             return Ok(0);
         }
         self.check_peer()?;
-        if !is_request && matches!(message.to, To::All | To::Others) {
+        if !is_request && message.to.is_broadcast() {
             self.messages.broadcasts.note_send(now, message.topic);
         }
         let mut routing = self.messages.routing.lock();
@@ -259,13 +259,13 @@ impl Store {
         routing.receivers.pop().filter(|life| !refused.contains(life))
     }
 
-    /// Whether an open request rides out an outage of its receiver. A request to all members does
-    /// not, because one lost host would delay the replies of the others.
+    /// Whether an open request rides out an outage of its receiver. By default, a request to all
+    /// members does not, because one lost host would delay the replies of the others.
     fn waits_in_grace(&self, to: To<'_>) -> bool {
         let settings = self.settings();
         // The default grace of a backplane must not delay a failure that its caller relies on.
-        (settings.is_message_grace_explicit || !settings.backplane)
-            && !matches!(to, To::All | To::Others)
+        let is_chosen = settings.is_message_grace_explicit || !settings.backplane;
+        to.is_with_grace() || is_chosen && !to.is_broadcast()
     }
 
     fn is_kept_during_grace(&self, message: &Outgoing<'_>) -> bool {
@@ -304,7 +304,8 @@ impl Store {
                 && self.hub.has_listener(message.topic, Audience { is_local: true, is_request })
         };
         receivers.retain(|life| *life != self.own || includes_self());
-        let can_wait = !is_request && self.is_kept_during_grace(message);
+        let can_wait =
+            message.to.is_with_grace() || !is_request && self.is_kept_during_grace(message);
         *kept = 0;
         self.members.with_reach(|reach| {
             receivers.retain(|life| match reach(*life) {

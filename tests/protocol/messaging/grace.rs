@@ -144,6 +144,21 @@ fn backplane_keeps_a_request_open_only_with_an_explicit_grace() {
 }
 
 #[test]
+fn requests_with_grace_ride_out_an_outage_whenever_they_start() {
+    let mut world = deployment(0);
+    world.base.backplane = true;
+    world.base.message_grace = GRACE;
+    let mut test = Test::in_world(0, world, 4);
+    request_into_outage(&mut test, To::OthersWithGrace);
+    for to in [To::MemberWithGrace("m3"), To::AllWithGrace] {
+        test.apps.request(&mut test.world, 0, to, (8, 60 * SECOND)).unwrap();
+    }
+    test.run(SECOND);
+    test.reunite();
+    assert_eq!(test.apps.outcomes, [("ok", 3 + 1 + 3)].into());
+}
+
+#[test]
 fn outage_beyond_the_grace_frees_the_buffer_and_causes_a_gap() {
     let mut test = Test::with_grace(0, 10 * SECOND, LARGE);
     test.cut_off();

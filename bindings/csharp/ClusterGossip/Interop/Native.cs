@@ -285,7 +285,9 @@ namespace ClusterGossip.Interop
 
         /// <summary>
         /// Flag of gossip_send: if the named member is dead but within its message_grace, queue the
-        /// message instead of failing. Without backplane=on, that happens even without this flag.
+        /// message instead of failing. Without backplane=on, that happens even without this flag. A
+        /// request to a named member or to all listeners is queued too, and waits for these members
+        /// until its timeout.
         /// </summary>
         internal const uint SendWithGrace = 0x4;
     }

@@ -10,6 +10,7 @@ interface Receiver {
 }
 export declare class Backplane {
     readonly writeOnly: boolean;
+    readonly waitForUnreachable: boolean;
     readonly node: AttachedNode;
     readonly topic: string;
     readonly parser: Parser;

@@ -16,6 +16,7 @@ const requests_1 = require("./requests");
 const LINGER_MS = 2_000;
 class Backplane {
     writeOnly;
+    waitForUnreachable;
     node;
     topic;
     parser;
@@ -32,15 +33,19 @@ class Backplane {
     listening;
     hasDropped = false;
     constructor(options) {
-        const { node, topic, writeOnly, ordered, requestsTimeout, parser, logger, onGap, ...settings } = options;
+        const { node, topic, writeOnly, ordered, parser, logger, onGap, ...rest } = options;
+        const { requestsTimeout, waitForUnreachable, ...settings } = rest;
         const unused = node && Object.keys(settings).join(", ");
         if (unused)
             (0, convert_1.invalid)(`pass either a node or settings, got a node and ${unused}`);
-        if (ordered != null && typeof ordered !== "boolean") {
-            (0, convert_1.invalid)(`ordered must be true or false, got ${JSON.stringify(ordered)}`);
+        for (const [name, value] of Object.entries({ ordered, waitForUnreachable })) {
+            if (value != null && typeof value !== "boolean") {
+                (0, convert_1.invalid)(`${name} must be true or false, got ${JSON.stringify(value)}`);
+            }
         }
         this.topic = topic ?? "socket.io";
         this.writeOnly = writeOnly ?? false;
+        this.waitForUnreachable = waitForUnreachable ?? false;
         this.requestsTimeout = requestsTimeout ?? 5_000;
         (0, convert_1.integer)(this.requestsTimeout, 1, replies_1.REQUEST_MAX_MS + 1, "requestsTimeout");
         this.parser = parser ?? parser_1.jsonParser;

@@ -16,6 +16,8 @@ export interface AdapterOptions extends Settings {
     onGap?: () => unknown;
     /** Milliseconds to wait for other servers' responses. The default is 5,000. */
     requestsTimeout?: number;
+    /** Requests wait for a server behind a network outage, or time out, instead of skipping it. */
+    waitForUnreachable?: boolean;
     /** Serializes messages between servers. The default is JSON with binary attachments. */
     parser?: Parser;
     /** Receives warnings and delivery failures. The default is `console`. */

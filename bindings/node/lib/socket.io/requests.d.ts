@@ -12,6 +12,7 @@ interface Transport {
     readonly node: AttachedNode;
     readonly topic: string;
     readonly writeOnly: boolean;
+    readonly waitForUnreachable: boolean;
     readonly parser: Parser;
     readonly outbox: Outbox;
     warn(what: string, cause: unknown): void;
@@ -22,12 +23,12 @@ export declare class Request {
     private readonly timeout;
     private deadline?;
     constructor(transport: Transport, namespace: string, timeout: number);
-    /** Skips the servers that are unreachable, or that stop meanwhile. */
+    /** Skips the servers that stop meanwhile, and by default those that are unreachable. */
     run(command: Command): Promise<Responses>;
     private ask;
     /** Resolves to the request's watch, or to undefined if no server listens. */
     private start;
-    /** Only plain messages wait for the end of an outage. */
+    /** A server that the request has skipped still gets its event after the outage. */
     private queueForUnreachable;
     private read;
     private decode;

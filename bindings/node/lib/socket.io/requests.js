@@ -51,7 +51,7 @@ class Request {
         this.namespace = namespace;
         this.timeout = timeout;
     }
-    /** Skips the servers that are unreachable, or that stop meanwhile. */
+    /** Skips the servers that stop meanwhile, and by default those that are unreachable. */
     async run(command) {
         const replies = await this.ask(command);
         return combine(await Promise.all(replies.map((reply) => this.read(reply))));
@@ -73,12 +73,12 @@ class Request {
     }
     /** Resolves to the request's watch, or to undefined if no server listens. */
     start(command, to) {
-        const { node, topic, writeOnly, parser, outbox } = this.transport;
+        const { node, topic, writeOnly, waitForUnreachable, parser, outbox } = this.transport;
         const data = parser.encode([this.namespace, ...command, replies_1.EXTENDED]);
         const event = (0, commands_1.withoutResponse)(command);
         // A server skips expired requests, but an event must arrive even after the caller has given up.
         const ms = event ? replies_1.REQUEST_MAX_MS : this.timeout;
-        const flags = k.sendFlags({ noSelf: !writeOnly && !to });
+        const flags = k.sendFlags({ noSelf: !writeOnly && !to, withGrace: waitForUnreachable });
         // Unlike node.requestAll(), this fails synchronously, so the outbox can keep the order.
         const send = () => c.gossip_watch_request(node.handle, to, topic, k.VALUE_BYTES, "", data, flags, ms);
         return new Promise((resolve, reject) => {
@@ -91,7 +91,7 @@ class Request {
             outbox.add(data.length, sendAll, reject);
         });
     }
-    /** Only plain messages wait for the end of an outage. */
+    /** A server that the request has skipped still gets its event after the outage. */
     queueForUnreachable(event, watch) {
         const { node, topic, parser } = this.transport;
         try {

@@ -26,6 +26,7 @@ const LINGER_MS = 2_000;
 
 export class Backplane {
   readonly writeOnly: boolean;
+  readonly waitForUnreachable: boolean;
   readonly node: AttachedNode;
   readonly topic: string;
   readonly parser: Parser;
@@ -43,15 +44,18 @@ export class Backplane {
   private hasDropped = false;
 
   constructor(options: AdapterOptions) {
-    const { node, topic, writeOnly, ordered, requestsTimeout, parser, logger, onGap, ...settings } =
-      options;
+    const { node, topic, writeOnly, ordered, parser, logger, onGap, ...rest } = options;
+    const { requestsTimeout, waitForUnreachable, ...settings } = rest;
     const unused = node && Object.keys(settings).join(", ");
     if (unused) invalid(`pass either a node or settings, got a node and ${unused}`);
-    if (ordered != null && typeof ordered !== "boolean") {
-      invalid(`ordered must be true or false, got ${JSON.stringify(ordered)}`);
+    for (const [name, value] of Object.entries({ ordered, waitForUnreachable })) {
+      if (value != null && typeof value !== "boolean") {
+        invalid(`${name} must be true or false, got ${JSON.stringify(value)}`);
+      }
     }
     this.topic = topic ?? "socket.io";
     this.writeOnly = writeOnly ?? false;
+    this.waitForUnreachable = waitForUnreachable ?? false;
     this.requestsTimeout = requestsTimeout ?? 5_000;
     integer(this.requestsTimeout, 1, REQUEST_MAX_MS + 1, "requestsTimeout");
     this.parser = parser ?? jsonParser;

@@ -20,6 +20,7 @@ interface Transport {
   readonly node: AttachedNode;
   readonly topic: string;
   readonly writeOnly: boolean;
+  readonly waitForUnreachable: boolean;
   readonly parser: Parser;
   readonly outbox: Outbox;
   warn(what: string, cause: unknown): void;
@@ -34,7 +35,7 @@ export class Request {
     private readonly timeout: number,
   ) {}
 
-  /** Skips the servers that are unreachable, or that stop meanwhile. */
+  /** Skips the servers that stop meanwhile, and by default those that are unreachable. */
   async run(command: Command): Promise<Responses> {
     const replies = await this.ask(command);
     return combine(await Promise.all(replies.map((reply) => this.read(reply))));
@@ -56,12 +57,12 @@ export class Request {
 
   /** Resolves to the request's watch, or to undefined if no server listens. */
   private start(command: Command, to?: string): Promise<number | undefined> {
-    const { node, topic, writeOnly, parser, outbox } = this.transport;
+    const { node, topic, writeOnly, waitForUnreachable, parser, outbox } = this.transport;
     const data = parser.encode([this.namespace, ...command, EXTENDED]);
     const event = withoutResponse(command);
     // A server skips expired requests, but an event must arrive even after the caller has given up.
     const ms = event ? REQUEST_MAX_MS : this.timeout;
-    const flags = k.sendFlags({ noSelf: !writeOnly && !to });
+    const flags = k.sendFlags({ noSelf: !writeOnly && !to, withGrace: waitForUnreachable });
     // Unlike node.requestAll(), this fails synchronously, so the outbox can keep the order.
     const send = () =>
       c.gossip_watch_request(node.handle, to, topic, k.VALUE_BYTES, "", data, flags, ms);
@@ -75,7 +76,7 @@ export class Request {
     });
   }
 
-  /** Only plain messages wait for the end of an outage. */
+  /** A server that the request has skipped still gets its event after the outage. */
   private queueForUnreachable(event: Command, watch?: number): void {
     const { node, topic, parser } = this.transport;
     try {

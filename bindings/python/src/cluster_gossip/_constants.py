@@ -230,7 +230,8 @@ SEND_ANY = 0x1
 #: Flag of gossip_send: skip this node's own listeners.
 SEND_NO_SELF = 0x2
 #: Flag of gossip_send: if the named member is dead but within its message_grace, queue the message
-#: instead of failing. Without backplane=on, that happens even without this flag.
+#: instead of failing. Without backplane=on, that happens even without this flag. A request to a
+#: named member or to all listeners is queued too, and waits for these members until its timeout.
 SEND_WITH_GRACE = 0x4
 
 

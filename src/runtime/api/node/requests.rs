@@ -55,7 +55,7 @@ impl Drop for Call<'_> {
 }
 
 fn single(to: To<'_>) -> Result<To<'_>> {
-    if matches!(to, To::All | To::Others) {
+    if to.is_broadcast() {
         let text = format!("To::{to:?} can have several replies; use request_all, or To::Any");
         return Err(Error::new(Status::InvalidArgument, text));
     }
