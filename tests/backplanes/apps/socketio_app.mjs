@@ -18,8 +18,7 @@ if (mode === "fail") {
 
 const http = createServer();
 const io = new Server(http);
-const onGap = () => io.local.emit("said", "gap");
-io.adapter(createAdapter({ ordered: true, waitForUnreachable: true, onGap }));
+io.adapter(createAdapter({ ordered: true, onGap: () => io.local.emit("said", "gap") }));
 io.on("connection", (socket) => {
   socket.join("all");
   socket.on("join", (room, ack) => ack(socket.join(room)));
