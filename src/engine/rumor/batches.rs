@@ -31,7 +31,7 @@ const GATHER_TIME: Duration = Duration::from_millis(10);
 const GATHER_TIME_MAX: Duration = Duration::from_millis(100);
 
 /// Maximum number of waiting segments of one owner, so that a broken one cannot fill the queue. A
-/// correct one has two flights there at most, of three segments each.
+/// correct one has at most two flights of three segments there, or a single larger flight.
 const OWNER_SEGMENTS_MAX: usize = 8;
 
 /// Number of flights in a row that a collector may acknowledge without sending them on. One may
@@ -58,6 +58,11 @@ impl Payload for Timed {
     fn encode(&self, cx: &Context, hop: &Hop) -> Encoded {
         let aged = Segments::aged(&self.bytes, cx.now.millis_since(self.at));
         (kind::BATCH, Batch::encode(hop.id, hop.range(cx), &aged))
+    }
+
+    fn is_refunded(&self, cx: &Context, hop: &Hop) -> bool {
+        // The average includes the slow members, which refunds from the fast members would flood.
+        cx.now.since(hop.sent).max(cx.pace.load.ack_delay()) < cx.timeout(hop.peer, Wait::Path)
     }
 }
 

@@ -1,9 +1,9 @@
 //! The limit on the bytes of one kind of rumor. Its second half is a reserve for repeats and for
 //! quiet owners, so that one busy source cannot delay the others.
 //!
-//! Prompt acknowledgements of entries return their bytes, so the budget works as a congestion
-//! window. For example, B acknowledges A's rumors within 1 ms, and A can spend the same bytes again
-//! every millisecond. Once B falls behind, A is left with the bucket's base rate.
+//! Prompt acknowledgements of entries and batches return their bytes, so the budget works as a
+//! congestion window. For example, B acknowledges A's rumors within 1 ms, and A can spend the same
+//! bytes again every millisecond. Once B falls behind, A is left with the base rate.
 
 use std::time::Duration;
 

@@ -9,14 +9,17 @@ use std::time::Duration;
 use rand::Rng;
 
 use crate::engine::context::Context;
-use crate::engine::pace::timeouts::FLIGHT_MIN;
+use crate::engine::pace::timeouts::{FLIGHT_MIN, Wait};
 use crate::engine::rumor::policy::{RATE, RUMOR_BYTES_MAX};
 use crate::engine::rumor::tree::TREE_FANOUT;
 use crate::time::Time;
 
-/// Maximum number of segments in a flight. More would carry a burst of one owner sooner, and make
-/// the collector's queue longer for all others.
+/// Maximum number of segments in a flight while there are queues. More would carry a burst of one
+/// owner sooner, and make the collector's queue longer for all others.
 const SEGMENTS_MAX: u32 = 3;
+
+/// The same without queues: as many segments as a collector of any release keeps for one owner.
+const SEGMENTS_PROMPT_MAX: u32 = 8;
 
 /// Time without entries of several owners that ends the pause after a flight: the queues are empty.
 /// It is the longest time between two batches of a collector.
@@ -29,6 +32,8 @@ pub(super) struct Flight {
     segments: u32,
     /// Number of segments that it may have: one more than the flight before, if that has returned.
     allowed: u32,
+    /// It has returned without waiting in a queue.
+    was_prompt: bool,
     /// Number of its last entry, until it has returned.
     awaited: Option<u64>,
     /// Earliest time of the next flight.
@@ -56,7 +61,9 @@ impl Flight {
                 cx.pace.note_lost_flight(cx.now);
                 self.segments = 0;
             }
-            self.allowed = SEGMENTS_MAX.min(self.segments + 1);
+            let was_prompt = std::mem::take(&mut self.was_prompt);
+            let max = if was_prompt { SEGMENTS_PROMPT_MAX } else { SEGMENTS_MAX };
+            self.allowed = max.min(self.segments + 1);
             (self.sent, self.segments) = (cx.now, 0);
         }
         self.segments += 1;
@@ -79,9 +86,11 @@ impl Flight {
         let rtt = cx.members.usual_rtt(cx.me()).unwrap_or_default();
         cx.pace.load.note_return(cx.now, cx.now.since(self.sent).max(time_min), rtt);
         cx.times.note_acknowledged(cx.now, to);
-        // One segment for each return time, so that queues hold one of each owner on average. The
-        // random part keeps owners from sending together.
-        let pauses = f64::from(self.segments - 1) * cx.rng.random_range(0.5..1.5);
+        self.was_prompt = cx.pace.load.queue_time(cx.now) < cx.timeout(cx.me(), Wait::Path);
+        // If there are queues, send one segment per return time, so that they hold one of each
+        // owner on average. The random part keeps owners from sending together.
+        let paced = if self.was_prompt { 1 } else { self.segments.min(SEGMENTS_MAX) };
+        let pauses = f64::from(paced - 1) * cx.rng.random_range(0.5..1.5);
         self.next = cx.now.max(self.sent + cx.pace.load.queue_time(cx.now).mul_f64(1.0 + pauses));
         self.end = Some(self.next.min(cx.now + QUIET_TIME));
     }

@@ -78,6 +78,11 @@ pub(super) trait Payload: Debug + Send + Sync {
     fn substitute(&self) -> Option<Arc<dyn Payload>> {
         None
     }
+
+    /// Whether the acknowledgement frame that has just arrived returns a hop's bytes to the budget.
+    fn is_refunded(&self, _cx: &Context, _hop: &Hop) -> bool {
+        false
+    }
 }
 
 /// State of a hop that is due.
@@ -340,6 +345,9 @@ impl Hops {
         let key = key.filter(|key| self.queue.get(key).is_some_and(is_meant));
         let acked = if let Some(hop) = key.and_then(|key| self.queue.remove(&key)) {
             self.end(cx, &hop);
+            if hop.tries == 0 && hop.branch.is_some() && hop.payload.is_refunded(cx, &hop) {
+                self.lane(kind).budget.refund(copy_cost(cx, hop.payload.size()));
+            }
             Acknowledged { sent: hop.sent, is_submission: hop.branch.is_none(), is_late: false }
         } else {
             let (_, sent) = self.lane(kind).given_up.take(|(hop, _)| *hop == (sender, id))?;

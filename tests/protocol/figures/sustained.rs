@@ -181,6 +181,26 @@ fn many_writers_batch_only_under_strain() {
     });
 }
 
+/// The pause starts batching. If batches carried less than these writers produce, they would cause
+/// a write backlog, and keep the latency at 40 ms or more.
+#[test]
+#[ignore = "slow"]
+fn several_fast_writers_stay_fast_after_a_pause() {
+    figures::check(3, |seed, figures| {
+        for (writers, size, rate, rtt) in
+            [(5, 1000, 5000, MS), (10, 1000, 3000, LAN), (5, 400, 10_000, LAN)]
+        {
+            let mut world = network(seed, writers + 1, rtt);
+            let load = Load { writers, size, rate };
+            load.run(&mut world, SECOND / 4);
+            world.pause(writers, 30 * MS);
+            load.run(&mut world, SECOND / 2);
+            let p50 = load.run(&mut world, SECOND / 2).p50;
+            figures.below(&format!("{writers} writers, {size} B: p50"), p50, 5 * MS);
+        }
+    });
+}
+
 /// The slow member handles a third of the datagrams that the other members acknowledge promptly.
 #[test]
 #[ignore = "slow"]
