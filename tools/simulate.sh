@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Builds the simulator's command and runs it: tools/simulate.sh --help
-# SIM_PROFILE=release gives the same results sooner in long runs, but checks no assertions.
+# For long runs, SIM_PROFILE=checked is fully optimized. SIM_PROFILE=release also omits assertions.
 set -euo pipefail
 root=$(cd "$(dirname "$0")/.." && pwd)
 unset CARGO_TARGET_DIR CARGO_BUILD_TARGET

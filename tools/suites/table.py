@@ -23,7 +23,7 @@ def unoptimised(everything: bool) -> str:
 
 def protocol(everything: bool) -> str:
     """The gate reuses the optimized library. `make test-all` also checks the assertions."""
-    build = "--profile sim -p gossip-protocol-tests" if everything else "--release"
+    build = "--profile checked -p gossip-protocol-tests" if everything else "--release"
     return f"cargo test --locked {build} --test protocol"
 
 
