@@ -48,6 +48,8 @@ def on_loopback(command: str) -> str:
 def start(stack: ExitStack, command: str, host: str, log: Path) -> subprocess.Popen[bytes]:
     path = f"{ROOT}/build/venv-servers/bin:{os.environ['PATH']}"
     variables = {"HOST": host, "CLUSTER_GOSSIP_ID": host, "PATH": path, "PYTHONPATH": str(PACKAGE)}
+    # The commands for three hosts expect the application's secret.
+    variables["SECRET_KEY"] = "only-for-the-tests-of-the-scheduler-example"
     environment, shell = {**os.environ, **variables}, ["/bin/bash", "-c", command]
     with log.open("ab") as out:
         process = subprocess.Popen(shell, cwd=EXAMPLE.parent, env=environment, stdout=out)
