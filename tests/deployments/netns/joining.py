@@ -67,7 +67,7 @@ def first_roll_out() -> Lab:
         with lab.step("the first pod founds a cluster, and does not blame a firewall"):
             until("it is synced", lambda: first.ask("synced"))
             assert first.ask("state") == "alone"
-            until("a warning", lambda: first.texts("warning", "so this node bootstraps"))
+            until("a warning", lambda: first.texts("warning", "this node bootstraps a new cluster"))
             assert not first.texts("warning", "UDP is blocked"), warnings(first)
         with lab.step("a pod that is cut off founds too, and merges later"):
             for host, other in ((1, 2), (2, 1)):
@@ -86,7 +86,7 @@ def first_roll_out() -> Lab:
 
 def own_addresses() -> Lab:
     """The only seed is the node itself, at an address from which its host does not send."""
-    with Lab("own", 2, bootstrap_timeout="0") as lab:
+    with Lab("own", 2, bootstrap_timeout="0", seal="off") as lab:
         lab.namespace(2).ip("addr add 10.0.0.102/24 dev eth0")
         for host, address in ((1, "127.0.1.1"), (2, "10.0.0.102")):
             with lab.step(f"the node knows itself at {address}"):
