@@ -44,7 +44,6 @@ impl<T: Send + Sync + 'static> PerProcess<T> {
     }
 
     /// The value of this process, if it has one.
-    #[cfg(any(target_os = "linux", target_os = "macos"))]
     pub(crate) fn existing(&self) -> Option<&'static T> {
         // SAFETY: only pointers from boxes that are never freed are stored.
         let (of, value) = unsafe { self.current.load(Ordering::Acquire).as_ref() }?;
