@@ -24,7 +24,12 @@ from xml.sax.saxutils import quoteattr
 ROOT = Path(__file__).resolve().parents[2]
 UNLINTED = Path("tools/lint/unlinted.txt")
 # staticcheck has to download and compile their dependencies.
-SLOW_MODULES = ("tests/outside/", "benches/incidents/", "benches/jobs/", "benches/servers/go/")
+SLOW_MODULES = (
+    "tests/outside/",
+    "benches/incidents/worker/",
+    "benches/jobs/",
+    "benches/servers/go/",
+)
 # Programs of the releases never change, so `make test` does not lint them again.
 FROZEN = "tests/compat/releases/"
 # Only `make test-all` builds and lints these programs.
