@@ -195,6 +195,8 @@ def copy(tmp_path_factory):
     root = tmp_path_factory.mktemp("guards") / "tree"
     built = shutil.ignore_patterns(".git", "build", "dist", "target", "node_modules", "*.a")
     shutil.copytree(ROOT, root, ignore=built, symlinks=True)
+    # The adapter's type declarations import Socket.IO's types.
+    (root / "node_modules").symlink_to(ROOT / "node_modules")
     shutil.copy(TODAY.library, root / "library")
     shutil.copy(TODAY.command, root / "command")
     yield Checkout(root, root / "library", root / "command")
