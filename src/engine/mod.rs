@@ -370,7 +370,10 @@ impl Engine {
             }
             match effect {
                 Effect::StatusChanged(life) => self.on_status_changed(life),
-                Effect::DepartureReported(life) => self.messaging.on_departure(cx, life),
+                Effect::DepartureReported(life) => {
+                    deaths::report_leave(cx, life);
+                    self.messaging.on_departure(cx, life);
+                }
                 Effect::Added { life, was_dead } => self.messaging.on_added(cx, life, was_dead),
                 Effect::DeclaredDead(incarnation) => self.messaging.on_own_death(cx, incarnation),
                 Effect::BanChanged(life) => self.messaging.on_member_changed(cx, life),
@@ -447,6 +450,7 @@ impl Engine {
         let cx = &mut self.cx;
         self.detector.on_status_changed(cx, life);
         key_proofs::on_changed(cx, life);
+        deaths::report_leave(cx, life);
         self.readiness.on_member_changed(cx, life);
         self.messaging.on_member_changed(cx, life);
     }

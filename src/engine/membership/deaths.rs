@@ -46,6 +46,19 @@ pub(in crate::engine) fn send_to_observer(cx: &mut Context, to: Target) {
     inform::send_in_packets(cx, to, kind::DEATHS, records);
 }
 
+/// Sends the observers the record of a member that has left. They request only the records of
+/// present members, so they could not name a writer that came and went between two notifications.
+pub(in crate::engine) fn report_leave(cx: &mut Context, life: LifeId) {
+    let Some(claim) = cx.members.claim(life).filter(|c| c.status == MemberStatus::Left) else {
+        return;
+    };
+    let observers = cx.members.observers.values();
+    let reports: Vec<_> = observers.map(|o| (o.claim.target(), claim.to_record(cx.now))).collect();
+    for (to, record) in reports {
+        inform::send_in_packets(cx, to, kind::DEATHS, vec![record]);
+    }
+}
+
 /// Handles `DEATHS`.
 pub(in crate::engine) fn on_deaths(cx: &mut Context, records: &[Record]) {
     for record in records.iter().take(2 * DEATHS_MAX) {

@@ -6,7 +6,7 @@ use cluster_gossip::model::event::view_change::{ADDED, CHANGED, REMOVED};
 use cluster_gossip::store::events::hub::{Filter, Subject};
 use cluster_gossip::store::events::queue::Queue;
 use gossip_sim::checks::shared::{read, write};
-use gossip_sim::run::{SECOND, at_rest, cluster, seeds};
+use gossip_sim::run::{MS, SECOND, at_rest, cluster, seeds};
 use gossip_sim::world::{Network, Start, World};
 
 use crate::helpers::taken;
@@ -94,5 +94,23 @@ fn observer_reports_nothing_during_a_handoff_or_an_outage() {
         world.heal();
         quiet(&mut world);
         assert_eq!(read(&world, observer).len(), 6, "seed {seed}");
+    }
+}
+
+/// A CLI command can join, write and leave between two notifications of the dashboard's server.
+#[test]
+fn observer_can_name_a_writer_that_it_never_saw_present() {
+    for seed in seeds(4) {
+        let mut world = at_rest(seed, Network::default(), 3);
+        let (observer, _) = observe(&mut world, &["flag"]);
+        world.pause(0, 800 * MS);
+        let writer = world.start("writer", &[1], |_| ());
+        world.run(500 * MS);
+        share(&mut world, writer, "flag", "new");
+        world.leave(writer);
+        world.run(10 * SECOND);
+        assert_eq!(read(&world, observer), read(&world, 0), "seed {seed}");
+        let departures = world.nodes[observer].engine.departures(world.now);
+        assert!(departures.iter().any(|each| each.member == "writer"), "seed {seed}");
     }
 }
