@@ -100,8 +100,7 @@ fn newcomer_proves_few_members_and_gets_all_entries_at_once() {
         let mut world = quiet(seed, 300);
         surges::start(&mut world, 1, 1);
         figures.below("time", must(seed, surges::settle_all(&mut world)).time, 150 * MS);
-        // The first 128 members are validated directly, and sometimes up to 32 more.
-        figures.below("proofs", world.nodes[300].metric("frames_sent_prove"), 192);
+        figures.below("proofs", world.nodes[300].metric("frames_sent_prove"), 160);
         check(&mut world, seed);
     });
 }
