@@ -13,6 +13,7 @@ from driver import Peer, play
 
 from target import (
     DOTNET,
+    IS_WINE,
     PYTHON,
     ROOT,
     build_c,
@@ -63,7 +64,11 @@ def test_go() -> None:
 
 def test_csharp() -> None:
     program = build_csharp("ClusterGossip.Tests.exe", ROOT / "bindings/csharp/tests")
-    check_totals(run(DOTNET, program, *(f"-{name}" for name in excluded("csharp"))))
+    names = excluded("csharp")
+    if IS_WINE:
+        # DispatchProxy needs dynamic code, which build_csharp turns off under Wine.
+        names.append("AwaitedHandlerTests.WrapperOfSharedValues")
+    check_totals(run(DOTNET, program, *(f"-{name}" for name in names)))
 
 
 COMMANDS: dict[str, Callable[[], list[str]]] = {
