@@ -93,10 +93,12 @@ fn lone_member_finds_a_moved_cluster_soon() {
     });
 }
 
+/// Most runs need about 128 validations, but three in ten need 32 more. The median of nine seeds
+/// would land in that group after one in ten engine changes, and that of 41 after one in 300.
 #[test]
 #[ignore = "slow"]
 fn newcomer_proves_few_members_and_gets_all_entries_at_once() {
-    figures::check(9, |seed, figures| {
+    figures::check(41, |seed, figures| {
         let mut world = quiet(seed, 300);
         surges::start(&mut world, 1, 1);
         figures.below("time", must(seed, surges::settle_all(&mut world)).time, 150 * MS);
