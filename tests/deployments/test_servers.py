@@ -13,8 +13,10 @@ import shutil
 import signal
 import socket
 import subprocess
+import textwrap
 from collections.abc import Iterator
 from pathlib import Path
+from typing import BinaryIO
 
 import pytest
 from support.checkout import BINDING, ROOT
@@ -64,7 +66,9 @@ class Cluster:
         shutil.copytree(RECIPES, self.recipes, ignore=shutil.ignore_patterns("*.db*"))
 
     @contextlib.contextmanager
-    def running(self, command: str, **settings: str) -> Iterator[subprocess.Popen[bytes]]:
+    def running(
+        self, command: str, output: BinaryIO | None = None, **settings: str
+    ) -> Iterator[subprocess.Popen[bytes]]:
         # The workers skip those ports of the range that are in use.
         first = min(int(self.node.address.rpartition(":")[2]), 65000)
         settings = {
@@ -82,6 +86,8 @@ class Cluster:
         with subprocess.Popen(
             [PROGRAMS / name, *arguments],
             cwd=self.recipes,
+            stdout=output,
+            stderr=output,
             env={**os.environ, **variables, "PYTHONDONTWRITEBYTECODE": "1"},
             pass_fds=[self.listener.fileno()],
             start_new_session=True,
@@ -226,6 +232,38 @@ def test_worker_answers_503_until_it_is_synced(cluster: Cluster, server: str) ->
             until("it has the banner", lambda: cluster.banner() == (200, "from the seed"))
             node.share("banner", b"not a string")
             until("it ignores a value of another type", lambda: cluster.banner() == (200, None))
+
+
+def add_background_tasks(app: Path) -> None:
+    """Edits asgi.py as the guide's section on background work describes."""
+    guide = (ROOT / "bindings/python/servers.md").read_text()
+    section = guide.split("### Flag callbacks, leader jobs and request handlers")[1]
+    snippet = section.split("```python\n")[1].split("```")[0]
+    indent = " " * 8
+    head, tail = app.read_text().split(indent + 'yield {"node": node}\n')
+    head = head.replace("import os\n", "import asyncio, os\nfrom cluster_gossip import Kind\n")
+    app.write_text(head + textwrap.indent(snippet, indent) + tail)
+
+
+@pytest.mark.parametrize("server", ["uvicorn", "hypercorn"])
+def test_background_tasks_run_until_shutdown(cluster, server, monkeypatch) -> None:
+    monkeypatch.setenv("PYTHONUNBUFFERED", "1")
+    add_background_tasks(cluster.recipes / "asgi.py")
+    node, log = cluster.node, cluster.folder / "server.log"
+
+    def greetings() -> dict[str, object]:
+        return {reply.member: reply.value for reply in node.request_all("greet", "bob")}
+
+    with log.open("ab") as output, cluster.running(SERVERS[server], output) as program:
+        workers = cluster.until_workers(2)
+        assert until("a worker leads", lambda: node.leader("cron")).id in workers
+        until("both workers answer", lambda: greetings() == dict.fromkeys(workers, "hello, bob"))
+        node.share("flags/theme", "turquoise")
+        until("both workers print the flag", lambda: log.read_text().count("turquoise") == 2)
+        program.terminate()
+        assert program.wait(LIMIT_SECONDS) == 0
+    cluster.assert_all_left(2)
+    assert "Traceback" not in log.read_text()
 
 
 def test_one_port_for_all_workers_names_the_range(
