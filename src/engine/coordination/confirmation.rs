@@ -83,7 +83,8 @@ impl Peer {
     }
 
     fn has_exited(&self, cx: &Context) -> bool {
-        self.refused.is_some_and(|at| at + REFUSED_TIMEOUT <= cx.now && self.last_heard(cx) < at)
+        // A peer's last packet and the refusal have the same time if they are handled in one batch.
+        self.refused.is_some_and(|at| at + REFUSED_TIMEOUT <= cx.now && self.last_heard(cx) <= at)
     }
 }
 
@@ -96,13 +97,21 @@ pub(crate) struct Confirmation {
     rounds: u32,
     /// The next round continues after this peer, so that silent peers do not starve the others.
     last_queried: LifeId,
+    has_found_exited: bool,
 }
 
 impl Confirmation {
     /// A confirmation without peers, whose first round is at `due`.
     pub(crate) fn new(policy: &'static Policy, due: Time) -> Confirmation {
         let missing = BTreeMap::new();
-        Confirmation { policy, missing, due, rounds: 0, last_queried: LifeId::NONE }
+        Confirmation {
+            policy,
+            missing,
+            due,
+            rounds: 0,
+            last_queried: LifeId::NONE,
+            has_found_exited: false,
+        }
     }
 
     /// Waits for a peer that need not be a member.
@@ -133,7 +142,18 @@ impl Confirmation {
         let mut exited: Vec<LifeId> = self.missing().collect();
         exited.retain(|life| self.missing[life].has_exited(cx));
         exited.iter().for_each(|life| _ = self.missing.remove(life));
+        self.has_found_exited |= !exited.is_empty();
         exited
+    }
+
+    /// How many more peers the caller should add once a peer has turned out to have exited, which
+    /// shows that the member list is stale. `None` until then.
+    ///
+    /// Example: 40 members stop at once, and the last one has missed 30 of the departures. At three
+    /// members per round, it would time out before it had learned that nobody is left.
+    pub(crate) fn sweep_size(&self) -> Option<usize> {
+        // Each silent peer costs a TCP connection, so a large cluster is checked in batches.
+        self.has_found_exited.then(|| self.policy.queries_max.saturating_sub(self.missing.len()))
     }
 
     pub(crate) fn missing(&self) -> impl Iterator<Item = LifeId> {
@@ -194,6 +214,14 @@ impl Confirmation {
             targets.push(peer.to);
         }
         targets
+    }
+
+    /// Allows another connection to a peer that has answered the last one, because it may still
+    /// exit without confirming. A paused peer does not answer, so its backlog does not fill up.
+    pub(crate) fn on_greeting_answered(&mut self, to: SocketAddr) {
+        for peer in self.missing.values_mut().filter(|peer| peer.to.address == to) {
+            peer.has_connection = false;
+        }
     }
 
     /// Notes the result of a TCP connection.

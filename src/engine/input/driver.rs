@@ -276,6 +276,7 @@ impl Engine {
         self.begin(now);
         let to = self.cx.outbox.routes.advertised(to);
         self.detector.on_greeting_answered(&mut self.cx, to);
+        self.lifecycle.on_greeting_answered(to);
         self.joining.seeds.on_probe_event(&mut self.cx, to, ProbeEvent::GreetingAnswered);
         self.roster.iter_mut().for_each(|roster| roster.on_greeting_answered(&self.cx, to));
         self.finish();

@@ -162,6 +162,11 @@ impl Departure {
         }
     }
 
+    /// Notes that a peer has answered on a TCP connection.
+    pub(super) fn on_greeting_answered(&mut self, to: SocketAddr) {
+        self.notified.on_greeting_answered(to);
+    }
+
     /// Notes the result of a TCP connection.
     pub(super) fn on_connected(&mut self, now: Time, to: SocketAddr, reached: Reached) {
         self.notified.on_connected(now, to, reached);
@@ -208,16 +213,14 @@ impl Departure {
         }
     }
 
-    /// Repeats the notice, and adds a member for each missing acknowledgement, because those that
+    /// Repeats the notice, and adds members while acknowledgements are missing, because those that
     /// were notified earlier may have crashed.
     fn notify(&mut self, cx: &mut Context) {
         let is_seed = |life| self.seeds.iter().any(|seed| seed.to.nonce == life);
         self.notified.retain(|life| cx.members.ring.contains(life) || is_seed(life));
         let Progress { acknowledged, needed, .. } = self.progress(cx);
         if acknowledged < needed {
-            let is_new = |member: &Member| self.is_new(member.claim.nonce);
-            let mut peers = cx.members.pick_peers(&mut cx.rng, needed - acknowledged, is_new);
-            peers.retain(|peer| self.is_new(*peer));
+            let peers = self.next_peers(cx, needed - acknowledged);
             self.notified.add_members(cx, peers);
         }
         for to in self.notified.poll(cx) {
@@ -230,6 +233,22 @@ impl Departure {
                 cx.send(seed.to, &Frame::Join(Join { token: seed.token, record }));
             }
         }
+    }
+
+    /// Picks a member for each `missing` acknowledgement, or more if the member list is stale.
+    fn next_peers(&self, cx: &mut Context, missing: usize) -> Vec<LifeId> {
+        let Some(count) = self.notified.sweep_size() else {
+            let is_new = |member: &Member| self.is_new(member.claim.nonce);
+            let mut peers = cx.members.pick_peers(&mut cx.rng, missing, is_new);
+            peers.retain(|peer| self.is_new(*peer));
+            return peers;
+        };
+        let others = cx.members.ring.iter().copied().filter(|life| *life != cx.me());
+        let mut peers: Vec<LifeId> = others.filter(|life| self.is_new(*life)).collect();
+        // Nodes that leave together should not all notify the same members.
+        peers.sort_unstable_by_key(|life| life.0 ^ cx.me().0);
+        peers.truncate(count.max(missing));
+        peers
     }
 
     fn is_new(&self, life: LifeId) -> bool {

@@ -166,7 +166,8 @@ impl Handoff {
         let mut new: Vec<_> = new.map(|(life, m)| (self.knows.is_known_to(cx, m), life)).collect();
         // Each node has another order, so that nodes that leave together use different peers.
         new.sort_unstable_by_key(|(is_synced, life)| (*is_synced, life.0 ^ cx.me().0));
-        for (is_synced, life) in new.into_iter().rev().take(PEERS_MAX) {
+        let count = self.pending.sweep_size().unwrap_or(0).max(PEERS_MAX);
+        for (is_synced, life) in new.into_iter().rev().take(count) {
             self.peers.push(Peer {
                 life,
                 answer: Answer::Pending,
@@ -227,6 +228,11 @@ impl Handoff {
             peer.answer = Answer::Refuses;
         }
         peer.reads_all = readable.range.0 < first && readable.range.1 >= goal;
+    }
+
+    /// Notes that a peer has answered on a TCP connection.
+    pub(super) fn on_greeting_answered(&mut self, to: SocketAddr) {
+        self.pending.on_greeting_answered(to);
     }
 
     /// Notes the result of a TCP connection.

@@ -132,4 +132,14 @@ impl Lifecycle {
             handoff.on_connected(now, to, reached);
         }
     }
+
+    /// Notes that a peer has answered on a TCP connection.
+    pub(crate) fn on_greeting_answered(&mut self, to: SocketAddr) {
+        if let Some(departure) = self.departure() {
+            departure.on_greeting_answered(to);
+        }
+        if let Some(handoff) = self.handoff() {
+            handoff.on_greeting_answered(to);
+        }
+    }
 }

@@ -13,7 +13,7 @@ use cluster_gossip::wire::frame::{DigestRow, Frame, Purpose, Statement};
 use gossip_sim::checks::journals::JOURNAL;
 use gossip_sim::checks::shared::{read, write};
 use gossip_sim::faults::forge::{Forger, raw, record_of};
-use gossip_sim::run::{MS, SECOND, all_hold, cluster, converge, seeds};
+use gossip_sim::run::{MS, SECOND, all_hold, at_rest, cluster, converge, seeds};
 use gossip_sim::world::{Latency, Network, World};
 
 use crate::helpers::{deployment, noise, subscribe, texts_of, warnings};
@@ -429,4 +429,33 @@ fn member_that_appears_during_a_flush_gets_the_last_write_or_the_leave_fails() {
         met += usize::from(!knew && has_write);
     }
     assert!(met > 0);
+}
+
+/// The last node of a cluster that stops at once may have missed most of the departures.
+#[test]
+fn flush_succeeds_when_most_members_have_exited_unnoticed() {
+    for (seed, staying) in seeds(2).into_iter().zip([0, 1]) {
+        let exited = 150;
+        let node = exited + staying;
+        let mut world = at_rest(seed, Network::default(), node + 1);
+        (0..exited).for_each(|n| world.kill(n));
+        share(&mut world, node, "k", 100);
+        assert!(leave(&mut world, &[node]).0, "seed {seed}, {staying} staying");
+        assert!((exited..node).all(|n| stored(&world, n) == 1), "seed {seed}");
+    }
+}
+
+/// A peer that is shutting down may accept a connection, and exit without answering a query.
+#[test]
+fn peer_that_exits_after_accepting_a_connection_is_not_awaited() {
+    for seed in seeds(8) {
+        let mut world = at_rest(seed, Network::default(), 2);
+        world.nodes[0].udp_blocked = true;
+        share(&mut world, 1, "k", 100);
+        world.leave(1);
+        world.run(250 * MS);
+        assert_eq!(world.nodes[1].store.leave_result(), None, "seed {seed}");
+        world.kill(0);
+        assert!(await_left(&mut world, &[1]).0, "seed {seed}");
+    }
 }

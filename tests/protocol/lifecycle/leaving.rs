@@ -130,6 +130,24 @@ fn leave_ends_soon_when_all_others_have_crashed() {
     }
 }
 
+/// When most of a cluster stops at once, nobody may be left to spread the departures, so a slow
+/// node still lists members that have exited.
+#[test]
+fn leave_succeeds_when_most_members_have_exited_unnoticed() {
+    for seed in seeds(2) {
+        for (exited, staying) in [(12, 0), (40, 0), (40, 1), (40, 4), (150, 0)] {
+            let node = exited + staying;
+            let mut world = at_rest(seed, Network::default(), node + 1);
+            (0..exited).for_each(|n| world.kill(n));
+            let case = format!("seed {seed}, {exited} exited, {staying} staying");
+            assert!(leave(&mut world, node).0, "{case}: {}", reason(&world, node));
+            let id = format!("m{node}");
+            let all_know = |w: &World| all_hold(w, &id, MemberStatus::Left);
+            assert!(world.run_until(10 * SECOND, 100 * MS, all_know), "{case}");
+        }
+    }
+}
+
 /// The other side of a partition holds the node dead, so leaving must not report success.
 #[test]
 fn leave_in_partition_reports_failure_when_nobody_is_left() {
