@@ -179,7 +179,7 @@ impl AddressPolicy {
             without_network: 0,
             has_met_host: false,
         };
-        let choice = chosen.choose(&interfaces::addresses(), None, &map);
+        let choice = chosen.choose(&interfaces::addresses(), &[], &map);
         chosen.quality = choice.quality;
         let address = SocketAddr::new(choice.ip, port);
         Ok(AddressPolicy::with(address, Source::Host(chosen), map))
@@ -251,7 +251,7 @@ impl AddressPolicy {
         if chosen.quality == Quality::Route {
             return None;
         }
-        let choice = chosen.choose(&interfaces::addresses(), None, &self.map);
+        let choice = chosen.choose(&interfaces::addresses(), &[], &self.map);
         self.improve(choice)
     }
 
@@ -341,10 +341,8 @@ impl AddressPolicy {
         if self.map.link() == 0 {
             self.map.set_link(first_link(&host, self.uses_beacons));
         }
-        // Members on this host do not show at which address others reach it.
-        let is_elsewhere =
-            |a: SocketAddr| !a.ip().is_loopback() && !host.iter().any(|own| own.ip == a.ip());
-        let choice = chosen.choose(&host, members.find_address(is_elsewhere), &self.map);
+        let remote = remote_members(&host, |is| members.find_address(is));
+        let choice = chosen.choose(&host, &remote, &self.map);
         if !is_lost {
             return self.improve(choice);
         }
@@ -376,12 +374,13 @@ impl AddressPolicy {
 }
 
 impl Chosen {
-    /// The best address of this host towards the seeds and `member`.
-    fn choose(&self, host: &[HostAddress], member: Option<SocketAddr>, map: &AddressMap) -> Choice {
-        let seeds = self.seeds.iter().flat_map(|(_, addresses)| addresses).copied();
+    /// The best address of this host towards the seeds and `members`.
+    fn choose(&self, host: &[HostAddress], members: &[SocketAddr], map: &AddressMap) -> Choice {
+        let seeds = self.seeds.iter().flat_map(|(_, addresses)| addresses);
         // The ports of a range have one route.
         let mut seen = HashSet::default();
-        let peers: Vec<SocketAddr> = seeds.chain(member).filter(|a| seen.insert(a.ip())).collect();
+        let peers: Vec<SocketAddr> =
+            seeds.chain(members).copied().filter(|a| seen.insert(a.ip())).collect();
         choose(host, &peers, map.family, |to| source_towards(to, map))
     }
 
@@ -422,6 +421,19 @@ impl Chosen {
             ))
         })
     }
+}
+
+/// One member on another host for each IP version, so that the order of the member table does not
+/// decide which version the node advertises. `find` searches the addresses of the members.
+fn remote_members(
+    host: &[HostAddress],
+    find: impl Fn(&dyn Fn(SocketAddr) -> bool) -> Option<SocketAddr>,
+) -> Vec<SocketAddr> {
+    // Members on this host do not show at which address others reach it.
+    let is_remote = |a: SocketAddr| !a.ip().is_loopback() && !host.iter().any(|h| h.ip == a.ip());
+    let v4 = find(&|a| a.is_ipv4() && is_remote(a));
+    let v6 = find(&|a| a.is_ipv6() && is_remote(a));
+    v4.into_iter().chain(v6).collect()
 }
 
 fn is_interface(name: &str, own: &[HostAddress]) -> bool {
@@ -642,6 +654,20 @@ mod tests {
         assert_eq!(meet(&["10.0.2.15:2", "10.7.0.2:1"]), (Some(common), true));
         assert_eq!(meet(&["10.7.0.1:2", "10.7.0.2:1"]), (Some(common), true));
         assert_eq!(meet(&["10.7.0.2:1"]), (None, true), "that member has reached it");
+    }
+
+    #[test]
+    fn dual_stack_node_prefers_ipv4_in_any_member_order() {
+        let host = local::tests::host(&["eth0 10.0.0.1", "eth0 fd00::1"]);
+        let advertised = |members: &[&str]| {
+            let remote =
+                remote_members(&host, |is| addresses(members).into_iter().find(|a| is(*a)));
+            let route = |to: SocketAddr| Some(host[usize::from(to.is_ipv6())].ip);
+            choose(&host, &remote, Family::Dual, route).ip.to_string()
+        };
+        assert_eq!(advertised(&["[fd00::5]:1", "10.0.0.2:1"]), "10.0.0.1");
+        assert_eq!(advertised(&["10.0.0.2:1", "[fd00::5]:1"]), "10.0.0.1");
+        assert_eq!(advertised(&["10.0.0.1:2", "[fd00::5]:1"]), "fd00::1");
     }
 
     #[test]
