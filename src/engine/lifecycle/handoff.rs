@@ -28,8 +28,8 @@ use crate::store::entries::entry::Entry;
 use crate::time::Time;
 use crate::wire::frame::{DigestRow, Frame, Purpose, Readable};
 
-/// Number of peers that are queried together. In a cluster of up to this size every member gets the
-/// entries before the node ends; in a larger cluster, rumors pass them on.
+/// Number of peers that are queried together while no peer has exited. In a cluster of up to this
+/// size every member gets the entries before the node ends; in a larger one, rumors pass them on.
 const PEERS_MAX: usize = 32;
 
 /// Time without a packet, besides a round trip, after which a peer is not waited for if another

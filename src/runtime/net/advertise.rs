@@ -342,10 +342,12 @@ impl AddressPolicy {
             self.map.set_link(first_link(&host, self.uses_beacons));
         }
         let remote = remote_members(&host, |is| members.find_address(is));
-        let choice = chosen.choose(&host, &remote, &self.map);
+        let towards = |members: &[SocketAddr]| chosen.choose(&host, members, &self.map);
         if !is_lost {
+            let choice = towards(&remote);
             return self.improve(choice);
         }
+        let choice = replacement(current, &remote, towards);
         // Between two networks the host may have no address for a while.
         if choice.quality == Quality::Loopback || choice.ip == current {
             return None;
@@ -434,6 +436,24 @@ fn remote_members(
     let v4 = find(&|a| a.is_ipv4() && is_remote(a));
     let v6 = find(&|a| a.is_ipv6() && is_remote(a));
     v4.into_iter().chain(v6).collect()
+}
+
+/// The address to advertise in place of `lost`. Members of the other IP version count only as a
+/// fallback. For example, one IPv4 member in an IPv6 cluster must not move a node to IPv4 when its
+/// IPv6 prefix changes. `towards` chooses an address for the seeds and the given members.
+fn replacement(
+    lost: IpAddr,
+    members: &[SocketAddr],
+    towards: impl Fn(&[SocketAddr]) -> Choice,
+) -> Choice {
+    let same_version: Vec<SocketAddr> =
+        members.iter().copied().filter(|a| a.is_ipv4() == lost.is_ipv4()).collect();
+    let choice = towards(&same_version);
+    if choice.quality == Quality::Route && !is_link_local(choice.ip) {
+        choice
+    } else {
+        towards(members)
+    }
 }
 
 fn is_interface(name: &str, own: &[HostAddress]) -> bool {
@@ -668,6 +688,22 @@ mod tests {
         assert_eq!(advertised(&["[fd00::5]:1", "10.0.0.2:1"]), "10.0.0.1");
         assert_eq!(advertised(&["10.0.0.2:1", "[fd00::5]:1"]), "10.0.0.1");
         assert_eq!(advertised(&["10.0.0.1:2", "[fd00::5]:1"]), "fd00::1");
+    }
+
+    #[test]
+    fn lost_address_keeps_its_ip_version_if_possible() {
+        let members = addresses(&["10.0.0.2:1", "[fd00::5]:1"]);
+        let advertised = |lost: &str, remaining: &[&str]| {
+            let host = local::tests::host(remaining);
+            let route =
+                |to: SocketAddr| host.iter().map(|h| h.ip).find(|ip| ip.is_ipv4() == to.is_ipv4());
+            let towards = |peers: &[SocketAddr]| choose(&host, peers, Family::Dual, route);
+            replacement(lost.parse().unwrap(), &members, towards).ip.to_string()
+        };
+        assert_eq!(advertised("fd00::9", &["eth0 10.0.0.1", "eth0 fd00::1"]), "fd00::1");
+        assert_eq!(advertised("10.0.0.9", &["eth0 10.0.0.1", "eth0 fd00::1"]), "10.0.0.1");
+        assert_eq!(advertised("fd00::9", &["eth0 10.0.0.1", "eth0 fe80::1"]), "10.0.0.1");
+        assert_eq!(advertised("10.0.0.9", &["eth0 fd00::1"]), "fd00::1");
     }
 
     #[test]
