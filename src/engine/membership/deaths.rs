@@ -70,9 +70,21 @@ pub(in crate::engine) fn on_deaths(cx: &mut Context, records: &[Record]) {
         if history.iter().all(|claim| claim.nonce != record.nonce) {
             history.extend(Claim::from_record(record, &cx.store.contacts, cx.now));
             history.sort_by_key(|claim| Reverse(claim.since));
-            history.truncate(DEATHS_MAX);
+            let older = history.split_off(history.len().min(DEATHS_MAX));
+            // `reported_leave` needs a leave for as long as the member is listed as present.
+            history.extend(older.into_iter().filter(|claim| {
+                claim.status == MemberStatus::Left
+                    && cx.members.get(claim.nonce).is_some_and(|m| m.is_present())
+            }));
         }
     }
+}
+
+/// The record with which a server has reported to this observer that a member has left. It is not
+/// applied on arrival, because it would overtake the member's last entries.
+pub(super) fn reported_leave(cx: &Context, life: LifeId) -> Option<Record> {
+    let claim = cx.membership.earlier_writers.iter().find(|claim| claim.nonce == life)?;
+    Some(claim.to_record(cx.now))
 }
 
 /// Turns the deaths of the members with these IDs into departures.

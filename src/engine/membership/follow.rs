@@ -10,7 +10,7 @@ use std::time::Duration;
 use crate::engine::context::Context;
 use crate::engine::members::claim::ClaimSource;
 use crate::engine::membership::merge::{self, MergeOutcome};
-use crate::engine::membership::{pieces, removal};
+use crate::engine::membership::{deaths, pieces, removal};
 use crate::model::{Cause, Claim, JoinStage, LifeId, MemberStatus, claim_rank};
 use crate::wire::frame::{DigestRow, Record};
 
@@ -104,13 +104,18 @@ fn is_back(cx: &Context, known: &Claim, record: &Record) -> bool {
     known.status == MemberStatus::Dead && (is_revived || known.accuser == LifeId::NONE)
 }
 
-/// Handles a member that the server does not list. If that lasts, the member is marked dead.
+/// Handles a member that the server does not list. If that lasts, the member is marked dead,
+/// unless a server has reported that it left.
+///
+/// Example: C leaves, and the server leaves 1 ms later, before this node has requested C's record.
+/// The restarted cluster has never heard of C, but C did not crash.
 pub(in crate::engine) fn on_absent(cx: &mut Context, life: LifeId) {
     let Some(known) = cx.members.get(life).map(|m| m.claim.to_record(cx.now)) else { return };
     if has_lasted(cx, life, ABSENT_TIME) {
         agree(cx, life);
         let (status, cause, accuser) = (MemberStatus::Dead, Cause::None, LifeId::NONE);
-        let record = Record { status, cause, accuser, age_ms: 0, ..known };
+        let dead = Record { status, cause, accuser, age_ms: 0, ..known };
+        let record = deaths::reported_leave(cx, life).unwrap_or(dead);
         merge::replace(cx, server(cx), &record);
     }
 }

@@ -16,7 +16,7 @@ pub(in crate::engine) struct Membership {
     pub(super) following: Following,
     /// Members that died before this node joined; see [`super::deaths`].
     pub(super) earlier_deaths: Vec<Claim>,
-    /// Writers of shared values that left before this observer connected.
+    /// Leaves that servers have reported to this observer, including those of earlier writers.
     pub(super) earlier_writers: Vec<Claim>,
 }
 

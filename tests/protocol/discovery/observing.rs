@@ -1,8 +1,8 @@
 //! What an observer answers when its cluster is replaced, its server is gone, or its server refuses
 //! values.
 
-use cluster_gossip::model::NodeState;
 use cluster_gossip::model::event::kind;
+use cluster_gossip::model::{MemberStatus, NodeState};
 use cluster_gossip::store::consensus::{KeyPart, Part, Voters};
 use cluster_gossip::store::merge::Merge;
 use gossip_sim::checks::observing;
@@ -49,6 +49,35 @@ fn observer_drops_members_that_were_all_replaced() {
             assert!(ghost.is_none(), "seed {seed}, {prefix}: {ghost:?}");
             world.run_until(10 * SECOND, 100 * MS, |w| observing::at_rest(w).is_ok());
             must(seed, observing::at_rest(&world));
+        }
+    }
+}
+
+/// The server leaves before the observer can request the records of the others. Member 1 crashes.
+#[test]
+fn observer_tells_leaves_from_crashes_after_a_full_restart() {
+    for (seed, members) in seeds(4).into_iter().zip([3, 5, 20, 50]) {
+        // Without reordering: an observer ignores packets that follow its server's own leave.
+        let net = Network { latency: Latency::constant(MS), ..Network::default() };
+        let mut world = at_rest(seed, net, members);
+        let observer = observe(&mut world);
+        world.pause(observer, 4 * SECOND);
+        for n in 2..members {
+            world.leave(n);
+            let status = |w: &World| w.nodes[0].store.members.status(w.nodes[n].nonce);
+            let has_left = world.run_until(SECOND, MS, |w| status(w) == MemberStatus::Left);
+            assert!(has_left, "seed {seed}: member {n}");
+        }
+        world.kill(1);
+        world.leave(0);
+        world.run(4 * SECOND);
+        (0..members).for_each(|n| world.kill(n));
+        replace(&mut world, "new", 0);
+        world.run(10 * SECOND);
+        for n in 0..members {
+            let status = world.nodes[observer].store.members.status(world.nodes[n].nonce);
+            let expected = if n == 1 { MemberStatus::Dead } else { MemberStatus::Left };
+            assert_eq!(status, expected, "seed {seed}: member {n} of {members}");
         }
     }
 }
