@@ -250,3 +250,32 @@ pub(crate) fn names(cx: &Context, lives: impl IntoIterator<Item = LifeId>) -> St
         more => format!("{} and {more} more", labels[..NAMED_MAX].join(", ")),
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::config::settings::Settings;
+    use crate::engine::testing::{START, engine, record};
+    use crate::model::MemberStatus;
+
+    #[test]
+    fn peer_that_refuses_a_connection_has_exited_unless_heard_afterwards() {
+        let (life, tick) = (LifeId(2), Duration::from_micros(1));
+        let refused = START + tick;
+        for (heard, has_exited) in [(START, true), (refused, true), (refused + tick, false)] {
+            let mut engine = engine(Settings::default());
+            engine.merge_for_test(START, life, record(life, 1, MemberStatus::Alive));
+            let cx = &mut engine.cx;
+            let to = cx.members.target(life).expect("it is a member");
+            let mut confirmation = Confirmation::new(&LEAVING, START);
+            confirmation.add(START, to);
+            confirmation.on_connected(refused, to.address, Reached::Refused);
+            cx.members.get_mut(life).expect("it is a member").peer.contact_mut().heard = heard;
+
+            cx.now = START + REFUSED_TIMEOUT;
+            assert!(confirmation.take_exited(cx).is_empty(), "it may still answer");
+            cx.now = refused + REFUSED_TIMEOUT;
+            assert_eq!(confirmation.take_exited(cx) == [life], has_exited, "heard at {heard:?}");
+        }
+    }
+}
