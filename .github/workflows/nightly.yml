@@ -13,7 +13,7 @@ env:
 jobs:
   test-all:
     runs-on: ubuntu-24.04
-    timeout-minutes: 120
+    timeout-minutes: 240
     # Root in Debian, so that `make test-all` can install what the suites need. Privileged, because
     # some suites create network namespaces.
     container:
