@@ -35,6 +35,8 @@ const EMPTY_TYPE_URL: &str = "type.googleapis.com/google.protobuf.Empty";
 #[derive(Debug)]
 pub(crate) struct Departure {
     until: Time,
+    /// Number of other members when the announcement started.
+    peers_at_start: usize,
     /// Seeds that may have admitted this node, but were unknown to it when it left.
     seeds: Vec<Admission>,
     /// The members and seeds that were notified, and may still acknowledge.
@@ -127,6 +129,7 @@ impl Departure {
         notified.add_members(cx, messaging.unacknowledged_receivers());
         let mut departure = Departure {
             until: now + cx.settings.leave_timeout,
+            peers_at_start: cx.members.peer_count(),
             seeds,
             notified,
             acknowledged: HashSet::default(),
@@ -178,6 +181,9 @@ impl Departure {
         self.exited.extend(self.notified.take_exited(cx));
         let progress = self.progress(cx);
         if cx.settings.leave_acks == 0 || progress.is_complete() || self.until <= cx.now {
+            if cx.members.peer_count() < self.peers_at_start {
+                self.notify_remaining(cx);
+            }
             return Some(verdict(cx, progress));
         }
         if self.notified.due() <= cx.now {
@@ -235,6 +241,19 @@ impl Departure {
         }
     }
 
+    /// Sends the notice once to the members that were left to the rumor, because its relays may be
+    /// leaving too. Waiting for their answers would delay the shutdown of a whole cluster.
+    ///
+    /// Example: A and B leave together, and C stays. B acknowledges A's departure, but exits before
+    /// it has told C. Without a direct notice, C would declare A dead.
+    fn notify_remaining(&self, cx: &mut Context) {
+        for life in self.unnotified(cx, confirmation::LEAVING.queries_max) {
+            if let Some(to) = cx.members.target(life) {
+                inform::send_records(cx, to, &[cx.me()]);
+            }
+        }
+    }
+
     /// Picks a member for each `missing` acknowledgement, or more if the member list is stale.
     fn next_peers(&self, cx: &mut Context, missing: usize) -> Vec<LifeId> {
         let Some(count) = self.notified.sweep_size() else {
@@ -243,11 +262,16 @@ impl Departure {
             peers.retain(|peer| self.is_new(*peer));
             return peers;
         };
+        self.unnotified(cx, count.max(missing))
+    }
+
+    /// Up to `count` members that this node has not notified yet.
+    fn unnotified(&self, cx: &Context, count: usize) -> Vec<LifeId> {
         let others = cx.members.ring.iter().copied().filter(|life| *life != cx.me());
         let mut peers: Vec<LifeId> = others.filter(|life| self.is_new(*life)).collect();
         // Nodes that leave together should not all notify the same members.
         peers.sort_unstable_by_key(|life| life.0 ^ cx.me().0);
-        peers.truncate(count.max(missing));
+        peers.truncate(count);
         peers
     }
 

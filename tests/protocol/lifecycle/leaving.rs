@@ -251,3 +251,27 @@ fn members_leaving_together_do_not_block_each_other() {
         );
     }
 }
+
+/// Nearly all members that acknowledge or relay a departure are about to exit themselves.
+#[test]
+fn scale_down_to_few_members_reports_no_crash() {
+    for seed in seeds(3) {
+        for (staying, interval) in [(1, Duration::ZERO), (2, Duration::ZERO), (2, MS / 5)] {
+            let members = 50;
+            let mut world = at_rest(seed, Network::default(), members);
+            for node in staying..members {
+                world.leave(node);
+                world.run(interval);
+            }
+            world.run(20 * SECOND);
+            for node in staying..members {
+                let case = format!("seed {seed}, {staying} staying, every {interval:?}: m{node}");
+                assert_eq!(world.nodes[node].store.leave_result(), Some(true), "{case}");
+                for at in 0..staying {
+                    let seen = status(&world, at, &format!("m{node}"));
+                    assert_eq!(seen, Some(MemberStatus::Left), "{case} at m{at}");
+                }
+            }
+        }
+    }
+}
