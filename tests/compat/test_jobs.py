@@ -32,7 +32,12 @@ def test_old_member_owns_keys(cluster, old):
     for member in new:
         # As dgryski/go-rendezvous assigns them.
         wanted = [[f"web-{number}"] for number in (2, 0, 1, 2, 0, 0)]
-        assert [member.owners(f"job-{number}") for number in range(6)] == wanted
+        # web-2 owns keys at web-1 only once web-1 has heard that it is synced.
+        until_equal(
+            f"the owners at {member.name}",
+            lambda member=member: [member.owners(f"job-{number}") for number in range(6)],
+            wanted,
+        )
     cluster.leave("web-0")
     assert [member.owners("job-1") for member in new] == [["web-1"]] * 2
 
