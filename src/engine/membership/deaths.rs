@@ -52,16 +52,25 @@ pub(in crate::engine) fn report_leave(cx: &mut Context, life: LifeId) {
     let Some(claim) = cx.members.claim(life).filter(|c| c.status == MemberStatus::Left) else {
         return;
     };
-    let observers = cx.members.observers.values();
-    let reports: Vec<_> = observers.map(|o| (o.claim.target(), claim.to_record(cx.now))).collect();
-    for (to, record) in reports {
-        inform::send_in_packets(cx, to, kind::DEATHS, vec![record]);
+    report_to_observers(cx, &claim.clone());
+}
+
+fn report_to_observers(cx: &mut Context, claim: &Claim) {
+    let observers: Vec<Target> = cx.members.observers.values().map(|o| o.claim.target()).collect();
+    for to in observers {
+        inform::send_in_packets(cx, to, kind::DEATHS, vec![claim.to_record(cx.now)]);
     }
 }
 
 /// Handles `DEATHS`.
 pub(in crate::engine) fn on_deaths(cx: &mut Context, records: &[Record]) {
     for record in records.iter().take(2 * DEATHS_MAX) {
+        if record.status == MemberStatus::Left && cx.members.role().follows_server() {
+            // Unlike a member's own leave, a retirement keeps the incarnation of the death.
+            retire_matching(cx, |dead| {
+                dead.nonce == record.nonce && dead.incarnation == record.incarnation
+            });
+        }
         let history = match record.status {
             MemberStatus::Dead => &mut cx.membership.earlier_deaths,
             MemberStatus::Left => &mut cx.membership.earlier_writers,
@@ -89,9 +98,19 @@ pub(super) fn reported_leave(cx: &Context, life: LifeId) -> Option<Record> {
 
 /// Turns the deaths of the members with these IDs into departures.
 pub(in crate::engine) fn retire(cx: &mut Context, ids: &BTreeSet<&str>) {
-    let is_retired =
-        |claim: &Claim| claim.status == MemberStatus::Dead && ids.contains(claim.life.id.as_str());
-    cx.membership.earlier_deaths.retain(|claim| !is_retired(claim));
+    retire_matching(cx, |dead| ids.contains(dead.life.id.as_str()));
+}
+
+/// Turns deaths into departures, and reports them to the observers, which may miss the request.
+///
+/// Example: the CLI joins, retires C and leaves, all before a dashboard has fetched its entries.
+fn retire_matching(cx: &mut Context, matches: impl Fn(&Claim) -> bool) {
+    let is_retired = |claim: &Claim| claim.status == MemberStatus::Dead && matches(claim);
+    let earlier = cx.membership.earlier_deaths.extract_if(.., |claim| is_retired(claim));
+    for mut claim in earlier.collect::<Vec<_>>() {
+        claim.accuse(cx.now, MemberStatus::Left, Cause::None, LifeId::NONE);
+        report_to_observers(cx, &claim);
+    }
     let known = cx.members.others().map(|(_, m)| &*m.claim).chain(cx.members.departed.claims());
     let dead: Vec<Claim> = known.filter(|claim| is_retired(claim)).cloned().collect();
     for mut claim in dead {
@@ -101,6 +120,7 @@ pub(in crate::engine) fn retire(cx: &mut Context, ids: &BTreeSet<&str>) {
             // As if it came from the member itself, so that older releases are told too.
             merge::replace_claim(cx, life, claim);
         } else {
+            report_to_observers(cx, &claim);
             removal::remember(cx, claim, Known::default(), DepartedRole::Reported);
         }
     }

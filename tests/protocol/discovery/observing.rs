@@ -6,7 +6,7 @@ use cluster_gossip::model::{MemberStatus, NodeState};
 use cluster_gossip::store::consensus::{KeyPart, Part, Voters};
 use cluster_gossip::store::merge::Merge;
 use gossip_sim::checks::observing;
-use gossip_sim::run::{MS, SECOND, at_rest, must, seeds};
+use gossip_sim::run::{MS, SECOND, at_rest, cluster, converge, must, seeds};
 use gossip_sim::world::{Latency, Network, Start, World};
 
 use crate::helpers::{has, listen, taken, texts_of};
@@ -79,6 +79,44 @@ fn observer_tells_leaves_from_crashes_after_a_full_restart() {
             let expected = if n == 1 { MemberStatus::Dead } else { MemberStatus::Left };
             assert_eq!(status, expected, "seed {seed}: member {n} of {members}");
         }
+    }
+}
+
+/// The member that makes the request comes and goes before the observer has fetched its entries.
+#[test]
+fn observer_learns_of_a_retirement_whose_request_it_has_missed() {
+    let grace = 20 * SECOND;
+    for (seed, delay) in seeds(2).into_iter().flat_map(|s| [(s, grace / 4), (s, grace * 2)]) {
+        let mut world = World::new(seed, Network::default());
+        world.base.departed_grace = grace;
+        cluster(&mut world, 3);
+        converge(&mut world, seed, 20 * SECOND);
+        let witness = observe(&mut world);
+        world.kill(2);
+        world.run(delay);
+        // These know the death only as history.
+        let newcomer = world.start("newcomer", &[0], |_| ());
+        world.run(SECOND);
+        let late =
+            [0, newcomer].map(|n| world.start(&format!("o{n}"), &[n], |s| s.observer = true));
+        world.run(SECOND);
+        let observers = [witness, late[0], late[1]];
+        let statuses = |world: &mut World| {
+            observers.map(|n| {
+                let departures = world.call(n, |engine, now| engine.departures(now));
+                departures.iter().find(|each| each.member == "m2").map(|each| each.status)
+            })
+        };
+        assert_eq!(statuses(&mut world), [Some(MemberStatus::Dead); 3], "seed {seed}, {delay:?}");
+
+        observers.iter().for_each(|n| world.pause(*n, SECOND));
+        let operator = world.start("operator", &[0], |_| ());
+        world.run(200 * MS);
+        world.call(operator, |engine, now| engine.retire(now, &["m2".to_owned()])).unwrap();
+        world.run(200 * MS);
+        world.leave(operator);
+        world.run(5 * SECOND);
+        assert_eq!(statuses(&mut world), [Some(MemberStatus::Left); 3], "seed {seed}, {delay:?}");
     }
 }
 
