@@ -76,6 +76,7 @@ pub(in crate::engine) fn on_deaths(cx: &mut Context, records: &[Record]) {
             MemberStatus::Left => &mut cx.membership.earlier_writers,
             _ => continue,
         };
+        history.retain(|old| old.nonce != record.nonce || old.incarnation >= record.incarnation);
         if history.iter().all(|claim| claim.nonce != record.nonce) {
             history.extend(Claim::from_record(record, &cx.store.contacts, cx.now));
             history.sort_by_key(|claim| Reverse(claim.since));
@@ -93,7 +94,8 @@ pub(in crate::engine) fn on_deaths(cx: &mut Context, records: &[Record]) {
 /// applied on arrival, because it would overtake the member's last entries.
 pub(super) fn reported_leave(cx: &Context, life: LifeId) -> Option<Record> {
     let claim = cx.membership.earlier_writers.iter().find(|claim| claim.nonce == life)?;
-    Some(claim.to_record(cx.now))
+    // A retired member that was only partitioned returns with a higher incarnation.
+    (claim.incarnation >= cx.members.claim(life)?.incarnation).then(|| claim.to_record(cx.now))
 }
 
 /// Turns the deaths of the members with these IDs into departures.
@@ -106,10 +108,10 @@ pub(in crate::engine) fn retire(cx: &mut Context, ids: &BTreeSet<&str>) {
 /// Example: the CLI joins, retires C and leaves, all before a dashboard has fetched its entries.
 fn retire_matching(cx: &mut Context, matches: impl Fn(&Claim) -> bool) {
     let is_retired = |claim: &Claim| claim.status == MemberStatus::Dead && matches(claim);
-    let earlier = cx.membership.earlier_deaths.extract_if(.., |claim| is_retired(claim));
-    for mut claim in earlier.collect::<Vec<_>>() {
+    let mut unlisted = Vec::new();
+    for claim in cx.membership.earlier_deaths.iter_mut().filter(|claim| is_retired(claim)) {
         claim.accuse(cx.now, MemberStatus::Left, Cause::None, LifeId::NONE);
-        report_to_observers(cx, &claim);
+        unlisted.push(claim.clone());
     }
     let known = cx.members.others().map(|(_, m)| &*m.claim).chain(cx.members.departed.claims());
     let dead: Vec<Claim> = known.filter(|claim| is_retired(claim)).cloned().collect();
@@ -120,10 +122,13 @@ fn retire_matching(cx: &mut Context, matches: impl Fn(&Claim) -> bool) {
             // As if it came from the member itself, so that older releases are told too.
             merge::replace_claim(cx, life, claim);
         } else {
-            report_to_observers(cx, &claim);
+            unlisted.push(claim.clone());
             removal::remember(cx, claim, Known::default(), DepartedRole::Reported);
         }
     }
+    // Replaced instances would crowd other departures out of the observers' history.
+    unlisted.retain(|claim| removal::later_life(cx, claim).is_none());
+    unlisted.iter().for_each(|claim| report_to_observers(cx, claim));
 }
 
 /// The departures that this node knows only from `DEATHS`.

@@ -121,6 +121,27 @@ fn observer_learns_of_a_retirement_whose_request_it_has_missed() {
 }
 
 #[test]
+fn retirement_does_not_hide_a_crash_after_the_member_has_returned() {
+    for seed in seeds(2) {
+        let mut world = at_rest(seed, Network::default(), 3);
+        let observer = observe(&mut world);
+        let status = |w: &World| w.nodes[observer].store.members.status(w.nodes[2].nonce);
+        let expect = |world: &mut World, wanted| {
+            let is_seen = world.run_until(120 * SECOND, 100 * MS, |w| status(w) == wanted);
+            assert!(is_seen, "seed {seed}: {:?}, not {wanted:?}", status(world));
+        };
+        world.partition(&[2]);
+        expect(&mut world, MemberStatus::Dead);
+        world.call(0, |engine, now| engine.retire(now, &["m2".to_owned()])).unwrap();
+        expect(&mut world, MemberStatus::Left);
+        world.heal();
+        expect(&mut world, MemberStatus::Alive);
+        replace(&mut world, "new", 0);
+        expect(&mut world, MemberStatus::Dead);
+    }
+}
+
+#[test]
 fn observer_that_is_full_of_replaced_members_finds_a_server() {
     let mut world = at_rest(1, Network::default(), 3);
     world.start("o", &[0], |s| (s.observer, s.max_members) = (true, 4));
