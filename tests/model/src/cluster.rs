@@ -7,8 +7,8 @@
 //! fenced counts as terminated, and a node that wins without a voter majority knows all
 //! participants.
 //!
-//! A node of an older release exits without delegating, and ignores delegations. Every node of the
-//! model can do both, so the safety check includes all mixed-version clusters.
+//! A node of an older release exits without delegating, ignores delegations, and never rolls back.
+//! Every node of the model can act like that, so the safety check includes mixed-version clusters.
 
 use std::slice;
 use std::time::Duration;
@@ -29,6 +29,7 @@ pub struct Budget {
     pub campaigns: u8,
     pub renewals: u8,
     pub changes: u8,
+    pub rollbacks: u8,
     pub releases: u8,
     pub exits: u8,
     /// Exits with a delegation.
@@ -114,6 +115,7 @@ pub enum Action {
     Campaign(usize),
     Renew(usize),
     Reconfigure(usize, &'static [u64]),
+    RollBack(usize),
     Release(usize),
     Exit(usize),
     /// The node exits, and delegates to the second node, or to the third in sets without it.
@@ -163,6 +165,10 @@ impl Node {
         let voters = self.machine.voters().clone();
         match self.machine.round().filter(|round| !self.machine.is_stale(&round.request)) {
             Some(round) => Some(Message::Request(round.request, voters)),
+            // A leader's round is stale only after a rollback, which the leader announces.
+            None if matches!(self.machine.state(), State::Leading { round: Some(_), .. }) => {
+                Some(Message::Voters(voters))
+            }
             None => self.released.map(|round| Message::Release(round, voters)),
         }
     }
@@ -336,6 +342,10 @@ impl Scenario {
                 nodes[n].machine.reconfigure(*now, set.iter().copied().map(LifeId).collect());
                 spend(&mut budget.changes)
             }
+            Action::RollBack(n) => {
+                nodes[n].machine.roll_back().then_some(())?;
+                spend(&mut budget.rollbacks)
+            }
             Action::Release(n) => {
                 nodes[n].works_until = Time::default();
                 nodes[n].released = Some(nodes[n].machine.release(*now)?);
@@ -437,6 +447,7 @@ impl Model for Scenario {
                 offer(budget.drops, Action::Drop(n));
             }
             offer(budget.exits, Action::Exit(n));
+            offer(budget.rollbacks, Action::RollBack(n));
             offer(budget.releases, Action::Release(n));
             if matches!(node.machine.state(), State::Leading { .. }) {
                 offer(budget.renewals, Action::Renew(n));

@@ -137,6 +137,27 @@ fn returns() -> Vec<(&'static str, Scenario)> {
     ]
 }
 
+/// Leaders that abandon a change of the voters.
+fn rollbacks() -> Vec<(&'static str, Scenario)> {
+    let base = Budget { campaigns: 2, changes: 1, rollbacks: 1, ticks: 1, ..Budget::default() };
+    let growing =
+        |budget| Scenario { voters: 2, candidates: 3, targets: &[&[0, 1, 2]], ..three(budget) };
+    vec![
+        ("rollback", three(Budget { campaigns: 3, changes: 2, renewals: 1, ticks: 2, ..base })),
+        (
+            "rollback-after-failover",
+            Scenario {
+                voters: 2,
+                targets: &[&[1, 0, 2]],
+                has_wall_clock: true,
+                ..three(Budget { campaigns: 4, ticks: 2, ..base })
+            },
+        ),
+        ("rollback-and-leave", growing(Budget { leaves: 1, renewals: 1, ..base })),
+        ("rollback-and-drop", growing(Budget { drops: 1, ticks: 2, ..base })),
+    ]
+}
+
 /// Each scenario spends its states on another part of the protocol.
 fn scenarios() -> Vec<(&'static str, Scenario)> {
     let none = Budget::default();
@@ -193,6 +214,7 @@ fn main() -> ExitCode {
     let mut chosen = scenarios();
     chosen.extend(departures());
     chosen.extend(returns());
+    chosen.extend(rollbacks());
     chosen.retain(|(name, _)| names.is_empty() || names.iter().any(|wanted| wanted == name));
     assert!(chosen.len() >= names.len(), "{names:?} contains an unknown scenario");
     for (name, scenario) in chosen {

@@ -135,6 +135,44 @@ fn last_host_leads_with_any_number_of_workers() {
     }
 }
 
+/// Four voters whose leader has begun to add a fifth. Two hosts are lost and the fifth node leaves
+/// before it learns of the change, so only the old set still has a majority.
+fn stall_a_change(seed: u64) -> (World, usize) {
+    let (mut world, leader) = elected(seed, 4, auto());
+    world.net.latency = Latency::exponential(4 * MS, MS);
+    let added = newcomer(&mut world, auto());
+    let is_changing = |w: &World| w.nodes[leader].engine.voters(NAME).unwrap().next.len() == 5;
+    assert!(world.run_until(5 * SECOND, MS, is_changing), "seed {seed}");
+    (1..=2).for_each(|n| world.lose_host((leader + n) % 4));
+    world.leave(added);
+    (world, leader)
+}
+
+#[test]
+fn leader_keeps_its_lease_if_a_change_of_voters_cannot_finish() {
+    for seed in seeds(4) {
+        let (mut world, leader) = stall_a_change(seed);
+        assert!(!world.run_until(5 * SECOND, MS, |w| w.leaders(NAME) != [leader]), "seed {seed}");
+        must(seed, check(&world));
+    }
+}
+
+#[test]
+fn successor_does_not_inherit_a_change_that_cannot_finish() {
+    let endings: [fn(&mut World, usize); 3] = [
+        |world, leader| world.resign(leader, NAME),
+        |world, leader| world.leave(leader),
+        |world, leader| world.call(leader, |engine, now| engine.exit(now)),
+    ];
+    for seed in seeds(2) {
+        for end_term in endings {
+            let (mut world, leader) = stall_a_change(seed);
+            end_term(&mut world, leader);
+            succession(seed, &mut world, leader);
+        }
+    }
+}
+
 /// The world fails the test if the successor starts before the abandoned lease has ended.
 #[test]
 fn exiting_leader_delegates_its_vote_but_keeps_its_lease() {

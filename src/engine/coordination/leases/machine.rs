@@ -170,6 +170,23 @@ impl Machine {
         self.renew(now);
     }
 
+    /// Returns to the old voter set if this node began a change and has not won its joint round.
+    /// Returns whether it did. An open round is then stale, so a leader must renew or step down.
+    ///
+    /// Suppose that A adds C to A and B, just as C leaves and B's host is lost. The new set can
+    /// never have a majority, but the old set still has one. An inherited change must finish
+    /// instead, because an earlier leader may already have issued the new set alone.
+    pub(super) fn roll_back(&mut self) -> bool {
+        let Voters { version, next, .. } = &mut self.voters;
+        let is_inherited = version.leader != self.me || version.changes == 0;
+        if next.is_empty() || is_inherited {
+            return false;
+        }
+        next.clear();
+        version.changes += 1;
+        true
+    }
+
     fn open_round(&mut self, now: Time, request: Request) -> Round {
         self.last_round += 1;
         let request = Request { round: self.last_round, ..request };

@@ -102,6 +102,15 @@ impl Voter {
         self.machine.campaign(cx.clocks.steady, term, options.lease, options.is_auto_quorum());
     }
 
+    /// Abandons this node's unfinished change of the voters, which no successor could do. It tells
+    /// all participants, because a leader that steps down sends no further round.
+    pub(super) fn roll_back(&mut self, cx: &mut Context) {
+        if self.machine.roll_back() {
+            self.log(cx, || "rolling back the change of voters".to_owned());
+            self.send_voters(cx, self.present(), VotersStep::Query);
+        }
+    }
+
     fn lease_frame(&self, step: LeaseStep, round: u64, term: u64) -> Frame<'static> {
         let lease = Lease {
             name: self.field.name.clone(),
@@ -134,6 +143,7 @@ impl Voter {
     /// Gives up all grants. No work may rely on the lease.
     pub(super) fn release(&mut self, cx: &mut Context) {
         self.resigned_at = None;
+        self.roll_back(cx);
         if let Some(round) = self.machine.release(cx.clocks.steady) {
             send(cx, self.present(), &self.lease_frame(LeaseStep::Release, round, 0));
         }
@@ -159,6 +169,7 @@ impl Voter {
 
     /// Stops requesting and renewing. A lease runs out, because work may still rely on it.
     pub(super) fn withdraw(&mut self, cx: &mut Context) {
+        self.roll_back(cx);
         match self.machine.state() {
             State::Requesting(_) => self.release(cx),
             _ if self.resigned_at.is_some() => self.release(cx),
