@@ -135,14 +135,19 @@ fn last_host_leads_with_any_number_of_workers() {
     }
 }
 
-/// Four voters whose leader has begun to add a fifth. Two hosts are lost and the fifth node leaves
-/// before it learns of the change, so only the old set still has a majority.
-fn stall_a_change(seed: u64) -> (World, usize) {
+/// Four voters, their leader, and a fifth node that does not know yet that it is being added.
+fn begin_a_change(seed: u64) -> (World, usize, usize) {
     let (mut world, leader) = elected(seed, 4, auto());
     world.net.latency = Latency::exponential(4 * MS, MS);
     let added = newcomer(&mut world, auto());
     let is_changing = |w: &World| w.nodes[leader].engine.voters(NAME).unwrap().next.len() == 5;
     assert!(world.run_until(5 * SECOND, MS, is_changing), "seed {seed}");
+    (world, leader, added)
+}
+
+/// Two hosts are lost and the fifth node leaves, so only the old set still has a majority.
+fn stall_a_change(seed: u64) -> (World, usize) {
+    let (mut world, leader, added) = begin_a_change(seed);
     (1..=2).for_each(|n| world.lose_host((leader + n) % 4));
     world.leave(added);
     (world, leader)
@@ -158,18 +163,34 @@ fn leader_keeps_its_lease_if_a_change_of_voters_cannot_finish() {
 }
 
 #[test]
-fn successor_does_not_inherit_a_change_that_cannot_finish() {
+fn leader_that_steps_down_rolls_back_a_stalled_change() {
     let endings: [fn(&mut World, usize); 3] = [
         |world, leader| world.resign(leader, NAME),
         |world, leader| world.leave(leader),
         |world, leader| world.call(leader, |engine, now| engine.exit(now)),
     ];
     for seed in seeds(2) {
-        for end_term in endings {
+        for (index, end_term) in endings.iter().enumerate() {
+            println!("ending {index}");
             let (mut world, leader) = stall_a_change(seed);
             end_term(&mut world, leader);
             succession(seed, &mut world, leader);
         }
+    }
+}
+
+#[test]
+fn leaving_leader_keeps_a_healthy_change() {
+    for seed in seeds(4) {
+        let (mut world, _, added) = begin_a_change(seed);
+        (0..4).for_each(|node| world.leave(node));
+        let is_dropped = |w: &World| {
+            let node = &w.nodes[added];
+            !node.engine.voters(NAME).unwrap().contains(node.nonce)
+        };
+        assert!(world.run_until(SECOND, MS, |w| !is_dropped(w)), "seed {seed}");
+        assert!(!world.run_until(3 * SECOND, MS, is_dropped), "seed {seed}");
+        assert_eq!(the_leader(seed, &world), added);
     }
 }
 

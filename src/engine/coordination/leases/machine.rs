@@ -74,6 +74,8 @@ pub(super) struct Machine {
     me: LifeId,
     state: State,
     voters: Voters,
+    /// The joint configuration of the last change that this node began.
+    proposed: Option<VotersVersion>,
     is_serving: bool,
     delegations: Delegations,
     last_round: u64,
@@ -87,6 +89,7 @@ impl Machine {
             me,
             state: State::Follower,
             voters: Voters::default(),
+            proposed: None,
             is_serving: false,
             delegations: Delegations::default(),
             last_round,
@@ -153,13 +156,14 @@ impl Machine {
     }
 
     /// Starts to replace the voter set, through a joint configuration of both sets. Does nothing
-    /// while a round is open, because each configuration must reach a quorum before the next.
+    /// while a round is open, because a change must start from a configuration that a quorum has.
     pub(super) fn reconfigure(&mut self, now: Time, set: Vec<LifeId>) {
         debug_assert!(!set.is_empty(), "a voter set contains at least the leader");
         self.expire(now);
         if let State::Leading { won, round: None, .. } = self.state {
             self.voters.next = set;
             self.issue_voters(now, won.term);
+            self.proposed = Some(self.voters.version);
         }
     }
 
@@ -177,13 +181,11 @@ impl Machine {
     /// never have a majority, but the old set still has one. An inherited change must finish
     /// instead, because an earlier leader may already have issued the new set alone.
     pub(super) fn roll_back(&mut self) -> bool {
-        let Voters { version, next, .. } = &mut self.voters;
-        let is_inherited = version.leader != self.me || version.changes == 0;
-        if next.is_empty() || is_inherited {
+        if self.proposed.take() != Some(self.voters.version) {
             return false;
         }
-        next.clear();
-        version.changes += 1;
+        self.voters.next.clear();
+        self.voters.version.changes += 1;
         true
     }
 

@@ -90,6 +90,7 @@ impl Retirement {
             return;
         }
         self.voter.on_voters(cx, from, update);
+        self.voter.roll_back_if_stalled(cx);
         let Phase::Choosing(chosen) = &mut self.phase else { return };
         if update.step == VotersStep::Reply
             && chosen.len() < Delegation::DELEGATES_MAX

@@ -118,7 +118,7 @@ impl Vote {
         let review_at = self.review_voters(cx, voter, office.options);
         if self.next_round(cx, voter, office) <= now {
             if office.tenure.is_some() {
-                voter.roll_back(cx);
+                voter.roll_back_if_stalled(cx);
                 voter.machine.renew(now);
             } else {
                 let term = numbers.next_term(cx, voter.machine.granter.highest());

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use super::fence::Fence;
 use super::field::Field;
-use super::granter::Request;
+use super::granter::{Request, round_time};
 use super::machine::{Machine, Response, State};
 use super::peers::Peers;
 use super::selection::Selection;
@@ -102,11 +102,20 @@ impl Voter {
         self.machine.campaign(cx.clocks.steady, term, options.lease, options.is_auto_quorum());
     }
 
-    /// Abandons this node's unfinished change of the voters, which no successor could do. It tells
-    /// all participants, because a leader that steps down sends no further round.
-    pub(super) fn roll_back(&mut self, cx: &mut Context) {
-        if self.machine.roll_back() {
+    /// Abandons this node's change of the voters if its round has timed out, or if a node that it
+    /// adds has departed. A successor cannot roll it back.
+    ///
+    /// A healthy change stays. Suppose that a rollout adds D and E, and all old voters leave.
+    /// Without votes, D and E would each recover alone if they were partitioned.
+    pub(super) fn roll_back_if_stalled(&mut self, cx: &mut Context) {
+        let Voters { current, next, .. } = self.machine.voters();
+        let mut added = next.iter().filter(|life| **life != cx.me() && !current.contains(life));
+        let timeout = self.machine.round().map(|open| open.sent + round_time(open.request.lease));
+        let is_stalled = timeout.is_some_and(|at| at <= cx.clocks.steady)
+            || added.any(|life| !self.peers.is_present(*life));
+        if is_stalled && self.machine.roll_back() {
             self.log(cx, || "rolling back the change of voters".to_owned());
+            // A node that has stepped down sends no round that could carry the configuration.
             self.send_voters(cx, self.present(), VotersStep::Query);
         }
     }
@@ -143,7 +152,7 @@ impl Voter {
     /// Gives up all grants. No work may rely on the lease.
     pub(super) fn release(&mut self, cx: &mut Context) {
         self.resigned_at = None;
-        self.roll_back(cx);
+        self.roll_back_if_stalled(cx);
         if let Some(round) = self.machine.release(cx.clocks.steady) {
             send(cx, self.present(), &self.lease_frame(LeaseStep::Release, round, 0));
         }
@@ -169,7 +178,7 @@ impl Voter {
 
     /// Stops requesting and renewing. A lease runs out, because work may still rely on it.
     pub(super) fn withdraw(&mut self, cx: &mut Context) {
-        self.roll_back(cx);
+        self.roll_back_if_stalled(cx);
         match self.machine.state() {
             State::Requesting(_) => self.release(cx),
             _ if self.resigned_at.is_some() => self.release(cx),
