@@ -134,6 +134,19 @@ def test_slow_client_catches_up_or_reconnects(service: Service) -> None:
     incident.run("slowClientCatchesUpOrReconnects")
 
 
+def settled_heap_size(client) -> int:
+    """A send returns before its socket writes end, and those hold megabytes in the meantime."""
+    sizes = []
+
+    def has_settled() -> bool:
+        client.call("tellMemory")
+        sizes.append(client.take()[0])
+        return len(sizes) >= 3 and max(sizes[-3:]) < 1.01 * min(sizes[-3:])
+
+    until("the server's heap size settles", has_settled)
+    return sizes[-1]
+
+
 def test_backlog_costs_about_a_pointer_per_message_and_client(service: Service) -> None:
     worker = service.run("serve", PLAIN)
     sender = service.connect(worker)
@@ -143,11 +156,9 @@ def test_backlog_costs_about_a_pointer_per_message_and_client(service: Service) 
         connect_stuck_client(service, worker)
     # Fills the sockets' buffers.
     sender.call("flood", "all", 80, 100_000)
-    sender.call("tellMemory")
+    before = settled_heap_size(sender)
     sender.call("flood", "all", 16_000, 80)
-    sender.call("tellMemory")
-    before = sender.take()[0]
-    growth = sender.take()[0] - before
+    growth = settled_heap_size(sender) - before
     print(f"the backlog takes {growth} bytes")
     assert 8 < growth / (50 * 16_000) < 24
 
