@@ -242,6 +242,21 @@ fn voters_that_leave_together_do_not_wait_for_each_other() {
 }
 
 #[test]
+fn voter_stays_until_its_replacement_has_answered() {
+    for seed in seeds(4) {
+        let (mut world, leader) = elected(seed, 3, auto());
+        world.net.latency = Latency::exponential(4 * MS, MS);
+        world.resign((leader + 1) % 3, NAME);
+        world.run(SECOND);
+        let added = newcomer(&mut world, auto());
+        let voters = |w: &World| w.nodes[leader].engine.voters(NAME).unwrap().clone();
+        let has_shrunk = |w: &World| voters(w).sets().any(|set| set.len() < 3);
+        assert!(!world.run_until(3 * SECOND, MS, has_shrunk), "seed {seed}");
+        assert!(voters(&world).contains(world.nodes[added].nonce), "seed {seed}");
+    }
+}
+
+#[test]
 fn job_that_returns_at_once_survives_any_host_after_its_first_run() {
     for seed in seeds(6) {
         let workers = [[1, 1, 1], [4, 1, 1]][seed as usize % 2];

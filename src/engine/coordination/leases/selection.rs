@@ -10,7 +10,7 @@ use crate::engine::context::Context;
 use crate::model::{LifeId, Voters, VotersVersion};
 use crate::time::Time;
 
-/// The best voters in order, starting with this node.
+/// This node, followed by the other possible voters in order of age.
 fn nominate<'a>(cx: &'a Context, peers: &Peers, voters: &Voters) -> Vec<Nominee<'a>> {
     let mut eligible: Vec<_> = peers
         .iter()
@@ -22,7 +22,7 @@ fn nominate<'a>(cx: &'a Context, peers: &Peers, voters: &Voters) -> Vec<Nominee<
     nominees.extend(
         eligible.into_iter().map(|(contact, is_candidate)| Nominee::new(contact, is_candidate)),
     );
-    shortlist(nominees)
+    nominees
 }
 
 /// The times between two renewals, and between two queries to a member that has not replied.
@@ -149,11 +149,14 @@ impl Selection {
             self.removal = None;
         }
         let mut nominees = nominate(cx, peers, voters);
-        let mut awaited = balance(nominees.clone());
+        let mut awaited = balance(shortlist(nominees.clone()));
         awaited.retain(|life| !voters.contains(*life));
+        // A voter keeps its place until its replacement has answered. Otherwise three voters would
+        // shrink to two in the meantime, which do not survive the loss of the leader's host.
         nominees.retain(|nominee| {
             voters.contains(nominee.life) || self.responds(cx, nominee.life, intervals.renewal)
         });
+        let mut nominees = shortlist(nominees);
         self.drop_silent(cx, &mut nominees, intervals.renewal);
         let mut set = balance(nominees);
         debug_assert_eq!(set[0], cx.me(), "the leader is the first voter");
