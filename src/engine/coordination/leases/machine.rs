@@ -343,3 +343,45 @@ impl Machine {
         self.granter.on_request(now, request).map(Response::Verdict)
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const A: LifeId = LifeId(1);
+    const B: LifeId = LifeId(2);
+    const C: LifeId = LifeId(3);
+
+    /// Lets B grant the open round, which is a majority together with A's own grant.
+    fn win_round(leader: &mut Machine, now: Time) {
+        let Request { round, term, .. } = leader.round().unwrap().request;
+        leader.on_answer(B, round, LeaseVerdict::Granted, term);
+        assert!(leader.count(now, Quorum::Auto(&Evidence::default())).is_some());
+    }
+
+    /// A removes C, forgets the election, and learns the joint configuration from a member that
+    /// missed the end of the change. A rollback would give the old set the version of the new set.
+    #[test]
+    fn roll_back_after_forgetting_the_election_keeps_the_joint_configuration() {
+        let now = Time::default();
+        let mut leader = Machine::new(A, 0);
+        let version = VotersVersion { term: 1, leader: C, changes: 0 };
+        leader.adopt(&Voters { version, current: vec![C, A, B], next: Vec::new() });
+        leader.campaign(now, 2, Duration::from_secs(1), true);
+        win_round(&mut leader, now);
+        // A new leader reissues its inherited set before it may change the voters.
+        win_round(&mut leader, now);
+
+        leader.reconfigure(now, vec![A, B]);
+        let joint = leader.voters().clone();
+        assert!(leader.clone().roll_back(), "an unfinished change can be rolled back");
+        win_round(&mut leader, now);
+        assert_eq!(leader.voters().current, [A, B]);
+
+        let mut forgetful = Machine::new(A, leader.last_round());
+        assert!(forgetful.adopt(&joint));
+        assert!(!forgetful.roll_back(), "the finished change was rolled back");
+        assert_eq!(*forgetful.voters(), joint);
+        assert!(forgetful.adopt(leader.voters()));
+    }
+}
