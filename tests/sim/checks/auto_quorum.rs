@@ -59,6 +59,14 @@ fn has_met_participant(node: &SimNode, other: &SimNode) -> bool {
     [lead_key(AUTO), voter_key(AUTO)].iter().any(|key| node.store.entry(key, other.nonce).is_some())
 }
 
+/// Whether `other` is no voter of the configuration under which the voter `node` has won. It then
+/// needs the grant of `node`, or an exception of its own, so `node` need not have seen it.
+fn needs_grant_of(node: &SimNode, other: &SimNode, its: &Voters, former: &Voters) -> bool {
+    its.version == former.version
+        && !its.contains(other.nonce)
+        && its.sets().all(|set| set.contains(&node.nonce))
+}
+
 impl Exceptions {
     /// Notes that members may take the running processes with this ID for terminated.
     pub fn depose(&mut self, processes: &[SimNode], id: &str) {
@@ -122,7 +130,9 @@ impl Exceptions {
         lease: Duration,
     ) -> bool {
         let matters = |at: usize, other: &SimNode| {
-            let Some(ended) = other.ended else { return voters(other).is_some() };
+            let Some(ended) = other.ended else {
+                return voters(other).is_some_and(|its| !needs_grant_of(node, other, its, former));
+            };
             // The wait before a bootstrap covers only a lease that is older, and no longer.
             let missed = self.participants.get(&at).filter(|its| its.term > former.version.term);
             missed.is_some_and(|its| {
