@@ -410,6 +410,7 @@ fn forget_flights(cx: &mut Context, to: SocketAddr) {
     for member in cx.members.iter_mut().filter(|m| m.claim.address == to) {
         if let Some(recent) = member.peer.recent_if_any() {
             recent.in_flight.clear();
+            recent.oversized = Default::default();
             recent.acked_fast = 0;
         }
     }

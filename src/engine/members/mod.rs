@@ -13,6 +13,7 @@ pub(in crate::engine) mod departed;
 pub(crate) mod distance;
 pub(in crate::engine) mod member;
 pub(in crate::engine) mod memory;
+pub(in crate::engine) mod oversized;
 pub(in crate::engine) mod peer;
 pub(in crate::engine) mod registry;
 pub(in crate::engine) mod ring;

@@ -15,6 +15,7 @@ use crate::engine::link::paths::watch::Sent;
 use crate::engine::log::serve::Piece;
 use crate::engine::members::brake::Brake;
 use crate::engine::members::committed::{COMMITTED_MAX, Committed};
+use crate::engine::members::oversized::Oversized;
 use crate::model::{ClaimRank, Held, LifeId};
 use crate::time::Time;
 use crate::wire::frame::DigestRow;
@@ -74,19 +75,11 @@ pub(crate) struct InFlight {
     pub pieces: VecDeque<Sent>,
     /// Unacknowledged datagrams that a path may drop for their size.
     pub large: Vec<Sent>,
-    /// The first piece among the datagrams that fits none and went on a stream, if it is not
-    /// acknowledged.
-    pub oversized: Option<Sent>,
 }
 
 impl InFlight {
     pub(crate) fn is_pushed(&self) -> bool {
         self.trigger != Trigger::Request
-    }
-
-    /// The first unacknowledged piece that went on a stream.
-    pub(crate) fn streamed(&self) -> Option<Sent> {
-        self.pieces.front().copied().or(self.oversized)
     }
 
     /// Notes that a piece is sent.
@@ -115,6 +108,12 @@ impl Sent {
         let has_part = self.part_end > 0
             && row.part.is_some_and(|(seq, bytes)| seq == self.to && bytes >= self.part_end);
         has_part || [self.first, self.to].iter().all(|seq| has_passed(row, *seq, self.reset_floor))
+    }
+
+    /// Whether a peer will never acknowledge the piece, because it has too many gaps to record
+    /// numbers above another gap.
+    pub(crate) fn is_unrecordable(&self, row: &DigestRow) -> bool {
+        row.held.is_full() && self.reset_floor == 0 && self.first > row.held.end().saturating_add(1)
     }
 }
 
@@ -210,6 +209,8 @@ pub(crate) struct PeerRecent {
     pub claims: BTreeMap<LifeId, ClaimRank>,
     /// Entries under way to it, by owner.
     pub in_flight: BTreeMap<LifeId, InFlight>,
+    /// Pieces of datagram transfers that are in flight on the stream.
+    pub oversized: Oversized,
     /// Slows down repeats of entries that did not help it.
     pub brake: Brake,
     /// Owners whose entries are sent to it when there is room.
@@ -245,6 +246,7 @@ impl Empty for PeerRecent {
             committed: Committed::empty(),
             claims: BTreeMap::new(),
             in_flight: BTreeMap::new(),
+            oversized: Oversized::empty(),
             brake: Brake::empty(),
             backlog: Vec::new(),
             large_lost: LargeLost { rounds: 0, datagrams: 0 },
@@ -345,6 +347,7 @@ impl Peer {
             // A push may be newer than the digest that the peer has matched.
             let flights = std::mem::take(&mut recent.in_flight).into_iter();
             recent.in_flight = flights.filter(|(_, flight)| flight.is_pushed()).collect();
+            recent.oversized.retain(|owner| newer.binary_search(owner).is_ok());
         }
     }
 
@@ -429,7 +432,14 @@ pub(crate) enum Commit {
 impl PeerRecent {
     /// An owner of which pieces on a stream are not acknowledged.
     pub(crate) fn awaited(&self) -> Option<LifeId> {
-        self.in_flight.iter().find_map(|(owner, flight)| flight.streamed().map(|_| *owner))
+        let flight = self.in_flight.iter().find(|(_, flight)| !flight.pieces.is_empty());
+        flight.map(|(owner, _)| *owner).or(self.oversized.any_owner())
+    }
+
+    /// The first unacknowledged piece of an owner's entries on a stream.
+    pub(crate) fn first_streamed(&self, owner: LifeId) -> Option<Sent> {
+        let first = self.in_flight.get(&owner).and_then(|flight| flight.pieces.front());
+        first.copied().or(self.oversized.first(owner))
     }
 
     /// Notes what the peer states to hold of an owner.
@@ -539,7 +549,6 @@ mod tests {
         let later = start + RECENT_KEPT;
         let flight = |until| InFlight {
             trigger: Trigger::Request,
-            oversized: None,
             first: 1,
             to: 2,
             after: 2,

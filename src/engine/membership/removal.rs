@@ -98,6 +98,7 @@ fn forget_at_peers(cx: &mut Context, gone: &[LifeId]) {
         let Some(recent) = member.peer.recent_if_any() else { continue };
         recent.committed.retain(|life| stays(&life));
         recent.in_flight.retain(|life, _| stays(life));
+        recent.oversized.retain(stays);
         recent.brake.retain(stays);
         recent.resets.retain(|life, _| stays(life));
         recent.parts.retain(|life, _| stays(life));

@@ -217,7 +217,7 @@ fn commit(cx: &mut Context, (sender, relation): (LifeId, Relation), row: &Digest
     let now = cx.now;
     let Some(member) = cx.members.get_mut(sender) else { return };
     let recent = member.peer.recent_mut();
-    let is_streamed = acknowledge(recent, now, row);
+    let is_streamed = acknowledge(recent, now, row) | recent.oversized.acknowledge(row);
     if row.asked {
         recent.backlog.retain(|owner| *owner != row.nonce);
     }
@@ -278,18 +278,13 @@ fn acknowledge(recent: &mut PeerRecent, now: Time, row: &DigestRow) -> bool {
     }
     let sent = arrived.map(|piece| piece.at).min();
     let large = flight.large.len();
-    let oversized = flight.oversized.take_if(|piece| has_arrived(piece));
     flight.pieces.retain(|piece| !has_arrived(piece));
     flight.large.retain(|piece| !piece.has_arrived(row));
     if flight.large.len() < large {
         recent.large_lost = LargeLost::default();
     }
-    // A peer with too many gaps cannot record a piece above another gap, so it never acknowledges
-    // it. Waiting for that piece would block the transfer that fills the gaps.
-    let is_unrecordable = row.held.is_full()
-        && flight.pieces.front().is_some_and(|piece| {
-            piece.reset_floor == 0 && piece.first > row.held.end().saturating_add(1)
-        });
+    // Waiting for such a piece would block the transfer that fills the gaps.
+    let is_unrecordable = flight.pieces.front().is_some_and(|piece| piece.is_unrecordable(row));
     if is_complete || is_void || is_unrecordable {
         recent.in_flight.remove(&row.nonce);
     } else if sent.is_some() {
@@ -298,7 +293,7 @@ fn acknowledge(recent: &mut PeerRecent, now: Time, row: &DigestRow) -> bool {
     if let Some(sent) = sent {
         recent.note_streamed(now, bytes, sent);
     }
-    sent.is_some() || oversized.is_some()
+    sent.is_some()
 }
 
 /// Returns whether the record that `row` announces may be requested from `peer`, and notes it

@@ -159,6 +159,7 @@ impl Sync {
             for flight in recent.in_flight.values_mut().filter(|f| !f.pieces.is_empty()) {
                 flight.until = until;
             }
+            recent.oversized.extend(until);
         }
     }
 

@@ -328,6 +328,9 @@ fn note_begin(cx: &mut Context, peer: LifeId, owner: LifeId) {
 }
 
 /// Sends about `bytes_max` of an owner's entries as datagrams. Returns their size.
+///
+/// An entry that fits no datagram goes on the stream. It is skipped while an earlier round still
+/// has entries there, so that repeats and newer versions do not pile up on a slow link.
 fn send_datagrams(cx: &mut Context, source: Source<'_>, to: Target, bytes_max: usize) -> usize {
     let (peer, owner) = (to.nonce, source.0);
     note_lost(cx, peer, owner);
@@ -339,12 +342,26 @@ fn send_datagrams(cx: &mut Context, source: Source<'_>, to: Target, bytes_max: u
     let room = cx.outbox.room_to(peer);
     // A frame that fits no datagram would go on a stream.
     let cuts = cx.outbox.paths.lacks_streams(peer);
-    let mut bytes = 0;
-    while bytes < bytes_max {
+    let (mut bytes, mut skipped, mut oversized) = (0, 0, Vec::new());
+    while bytes + skipped < bytes_max {
         let Some(piece) = next_piece(cx, peer, source, &flight, (room, cuts)) else { break };
+        let Some(recent) = cx.members.get(peer).map(|p| p.peer.recent()) else { break };
+        let is_oversized = piece.body.len() > room && !cuts;
+        let must_wait = is_oversized && recent.oversized.blocks(cx.now, owner, piece.reset_floor);
+        // The pieces of a reset must arrive in order, so one round uses either path but not both.
+        let is_reset = piece.reset_floor > 0 || recent.resets.contains_key(&owner);
+        let changes_path = bytes > 0 && is_oversized == oversized.is_empty();
+        if is_reset && (must_wait || changes_path) {
+            break;
+        }
+        if must_wait {
+            flight.after = piece.to;
+            skipped += piece.body.len();
+            continue;
+        }
         let sent = flight.add(&piece, cx.now);
-        if sent.bytes > room {
-            flight.oversized.get_or_insert(sent);
+        if is_oversized {
+            oversized.push(sent);
             cx.outbox.paths.watch.on_sent(cx.now, peer);
         } else if sent.bytes > large {
             flight.large.push(sent);
@@ -360,7 +377,11 @@ fn send_datagrams(cx: &mut Context, source: Source<'_>, to: Target, bytes_max: u
     if flight.to > 0
         && let Some(partner) = cx.members.get_mut(peer)
     {
-        partner.peer.recent_mut().in_flight.insert(owner, flight);
+        let recent = partner.peer.recent_mut();
+        if cuts || !oversized.is_empty() {
+            recent.oversized.set(owner, oversized, cx.now + STREAM_TIMEOUT);
+        }
+        recent.in_flight.insert(owner, flight);
         note_begin(cx, peer, owner);
     }
     bytes
@@ -464,7 +485,6 @@ pub(super) fn new_flight(cx: &Context, peer: LifeId, owner: LifeId, until: Time)
         until,
         pieces,
         large,
-        oversized: None,
     }
 }
 

@@ -28,7 +28,7 @@ pub(super) fn on_row(cx: &mut Context, peer: LifeId, row: &DigestRow, is_streame
     if paths.watch.is_contrast(cx.now, peer, row) {
         cx.effects.push(Effect::StreamsDropped(peer));
     }
-    let Some(piece) = recent.in_flight.get(&row.nonce).and_then(|f| f.streamed()) else { return };
+    let Some(piece) = recent.first_streamed(row.nonce) else { return };
     match paths.watch.on_denied(cx.now, peer, (row.nonce, piece)) {
         Some(Finding::Doubtful) => cx.connect(member.claim.target(), GREETING_TIMEOUT),
         Some(Finding::Lost) => {

@@ -1,13 +1,14 @@
 //! Transfers of large states and values.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use cluster_gossip::model::{Cause, Held, MemberStatus};
 use cluster_gossip::wire::frame::{DigestRow, Frame, Purpose, Record, Statement};
 use gossip_sim::checks;
 use gossip_sim::faults::forge::{Forger, raw, record_of};
-use gossip_sim::run::{MS, SECOND, cluster, converge, must};
-use gossip_sim::world::{Network, World};
+use gossip_sim::run::{MS, SECOND, cluster, converge, must, seeds};
+use gossip_sim::world::{Latency, Network, Uplink, World};
 
 use crate::helpers::{equal_cluster, has, lossy, noise, settled, until_dead};
 
@@ -198,4 +199,50 @@ fn newcomers_get_50_mb_of_one_member() {
     converge(&mut world, seed, 120 * SECOND);
     println!("50 MB: a fresh value was seen by all after {worst:?} at worst");
     settled(&mut world, seed);
+}
+
+/// Writes twenty values of these sizes in one second, during which every uplink is slow. Returns
+/// the most copies of one value that a member sent to one peer over TCP.
+fn most_copies_on_a_slow_link(seed: u64, rumors: bool, sizes: &[usize]) -> usize {
+    // No jitter, because an acknowledgement that arrives out of order requests a value again.
+    let latency = Latency::constant(MS / 2);
+    let mut world = World::new(seed, Network { latency, ..Network::default() });
+    world.base.rumors = rumors;
+    cluster(&mut world, 5);
+    converge(&mut world, seed, 20 * SECOND);
+    world.run(10 * SECOND);
+    world.wiretap = Some(Vec::new());
+    world.net.uplink = Some(Uplink { rate: 20e3, queue: 100 * MS });
+    let values: Vec<_> = (0..20).map(|i| noise(i, sizes[i % sizes.len()])).collect();
+    for (i, value) in values.iter().enumerate() {
+        world.set(0, &format!("key-{i}"), value, None);
+        world.run(50 * MS);
+    }
+    world.net.uplink = None;
+    converge(&mut world, seed, 60 * SECOND);
+    let mut copies = BTreeMap::new();
+    for packet in world.wiretap.iter().flatten().filter(|packet| packet.is_stream) {
+        for (i, value) in values.iter().enumerate() {
+            // Compression leaves random bytes as they are.
+            if packet.bytes.windows(16).any(|bytes| bytes == &value[32..48]) {
+                *copies.entry((packet.sender, packet.to, i)).or_insert(0) += 1;
+            }
+        }
+    }
+    copies.into_values().max().unwrap_or(0)
+}
+
+/// TCP retransmits by itself, so repeats only lengthen the queue of a slow link. One more copy is
+/// possible, because a bulk transfer starts with the first entry that is not acknowledged.
+#[test]
+fn copies_of_a_value_do_not_pile_up_on_a_slow_stream() {
+    for seed in seeds(3) {
+        for rumors in [true, false] {
+            for sizes in [&[2000][..], &[100, 2000, 100, 6000]] {
+                let copies = most_copies_on_a_slow_link(seed, rumors, sizes);
+                let case = format!("seed {seed}, rumors {rumors}, sizes {sizes:?}");
+                assert!((1..=2).contains(&copies), "{case}: {copies} copies");
+            }
+        }
+    }
 }
