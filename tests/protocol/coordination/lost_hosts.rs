@@ -179,6 +179,32 @@ fn leader_that_steps_down_rolls_back_a_stalled_change() {
     }
 }
 
+/// The leader replaces a former candidate with a newcomer, and no other node of the new set
+/// survives. The former candidate still has a majority of the old set, with the leader's vote.
+#[test]
+fn leaving_leader_rolls_back_a_change_whose_new_set_is_silent() {
+    for seed in seeds(2) {
+        for crash in [World::kill, World::lose_host] {
+            let (mut world, leader) = elected(seed, 3, auto());
+            world.net.latency = Latency::exponential(4 * MS, MS);
+            let [lost, replaced] = [1, 2].map(|n| (leader + n) % 3);
+            world.resign(replaced, NAME);
+            world.run(SECOND);
+            let added = newcomer(&mut world, auto());
+            let is_changing = |w: &World| {
+                w.nodes[leader].engine.voters(NAME).unwrap().next.contains(&w.nodes[added].nonce)
+            };
+            assert!(world.run_until(5 * SECOND, MS, is_changing), "seed {seed}");
+            world.lose_host(lost);
+            crash(&mut world, added);
+            world.leave(leader);
+            world.run(5 * SECOND);
+            world.stand(replaced, NAME, auto()).unwrap();
+            succession(seed, &mut world, leader);
+        }
+    }
+}
+
 #[test]
 fn leaving_leader_keeps_a_healthy_change() {
     for seed in seeds(4) {
@@ -253,6 +279,51 @@ fn voter_stays_until_its_replacement_has_answered() {
         let has_shrunk = |w: &World| voters(w).sets().any(|set| set.len() < 3);
         assert!(!world.run_until(3 * SECOND, MS, has_shrunk), "seed {seed}");
         assert!(voters(&world).contains(world.nodes[added].nonce), "seed {seed}");
+    }
+}
+
+#[test]
+fn newcomer_replaces_the_silent_voter_instead_of_a_healthy_voter() {
+    for seed in seeds(2) {
+        for offset in [1, 2] {
+            let (mut world, leader) = elected(seed, 3, auto());
+            let added = world.start("added", &[0], |_| ());
+            (1..3).for_each(|n| world.resign((leader + n) % 3, NAME));
+            world.run(3 * SECOND);
+            world.lose_host((leader + offset) % 3);
+            world.run(1200 * MS);
+            world.stand(added, NAME, auto()).unwrap();
+            world.run(300 * MS);
+            world.lose_host(leader);
+            succession(seed, &mut world, leader);
+        }
+    }
+}
+
+/// In this layout, choosing voters from among the best voters alone would drop one of them.
+#[test]
+fn voters_of_an_idle_cluster_do_not_change() {
+    let layout = [(1, "a"), (1, ""), (1, "c"), (3, "a"), (3, "a"), (1, ""), (3, "b")];
+    for seed in seeds(2) {
+        let mut world = World::new(seed, Network::default());
+        for (n, (host, zone)) in layout.into_iter().enumerate() {
+            let address = Some(SocketAddr::from(([10, 9, host, 1], 4100 + n as u16)));
+            let seeds = world.nodes.iter().take(1).map(|node| node.address.to_string()).collect();
+            let start = Start { id: format!("w{n}"), seeds, address, ..Start::default() };
+            world.spawn(start, |settings| settings.zone = zone.to_owned());
+            world.run(200 * MS);
+        }
+        world.run(2 * SECOND);
+        world.stand(0, NAME, auto()).unwrap();
+        succession(seed, &mut world, usize::MAX);
+        (1..layout.len()).for_each(|node| world.stand(node, NAME, auto()).unwrap());
+        world.run(2 * SECOND);
+        (1..layout.len()).for_each(|node| world.resign(node, NAME));
+        world.run(5 * SECOND);
+        let version = |w: &World| w.nodes[0].engine.voters(NAME).unwrap().version;
+        let settled = version(&world);
+        world.run(10 * SECOND);
+        assert_eq!(version(&world), settled, "seed {seed}");
     }
 }
 

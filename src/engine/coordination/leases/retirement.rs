@@ -32,13 +32,16 @@ pub(super) struct Retirement {
     progress_at: Option<Time>,
 }
 
-/// The voters of the sets in which this node's vote still needs a delegate. In a set of two, the
-/// other voter recovers by itself.
+/// Whether this node's vote in a set still needs a delegate. In a set of two, the other voter
+/// recovers by itself.
+fn needs_delegate(cx: &Context, set: &[LifeId], chosen: &[LifeId]) -> bool {
+    set.len() > 2 && set.contains(&cx.me()) && !chosen.iter().any(|life| set.contains(life))
+}
+
+/// The voters of the sets that still need a delegate.
 fn possible_delegates(cx: &Context, voter: &Voter, chosen: &[LifeId]) -> Vec<LifeId> {
-    let needs_delegate = |set: &&[LifeId]| {
-        set.len() > 2 && set.contains(&cx.me()) && !chosen.iter().any(|life| set.contains(life))
-    };
-    voter.machine.voters().sets().filter(needs_delegate).flatten().copied().collect()
+    let sets = voter.machine.voters().sets();
+    sets.filter(|set| needs_delegate(cx, set, chosen)).flatten().copied().collect()
 }
 
 impl Retirement {
@@ -76,7 +79,12 @@ impl Retirement {
         self.awaited.is_complete()
     }
 
-    fn announce(&mut self, cx: &Context, delegates: Vec<LifeId>) {
+    fn announce(&mut self, cx: &mut Context, delegates: Vec<LifeId>) {
+        // Suppose that A leaves while it replaces C with D, and neither B nor D replies. C has two
+        // votes of the old set, but could never finish the change.
+        if needs_delegate(cx, &self.voter.machine.voters().next, &delegates) {
+            self.voter.roll_back(cx);
+        }
         self.voter.log(cx, || format!("delegating this node's vote to {delegates:?}"));
         self.phase = Phase::Announcing(self.voter.machine.delegate(cx.clocks.steady, delegates));
         self.progress_at = Some(cx.now);

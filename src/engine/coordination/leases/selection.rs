@@ -94,14 +94,16 @@ impl Selection {
     /// partitioned, and a rollout adds D to A, B and C. If A stayed until it is declared dead, and
     /// leader B left before then, C and D would have no majority.
     fn drop_silent(&self, cx: &Context, nominees: &mut Vec<Nominee<'_>>, interval: Duration) {
-        let is_heard = |nominee: &Nominee<'_>| {
-            let answered_at = self.progress.get(&nominee.life).and_then(|of| of.answered_at);
-            let silent_since = answered_at.unwrap_or_default().max(self.term_start.1);
-            nominee.life == cx.me() || cx.clocks.steady < silent_since + interval * 3
-        };
+        let is_heard = |nominee: &Nominee<'_>| !self.is_silent(cx, nominee.life, interval);
         if nominees.iter().filter(|nominee| is_heard(nominee)).count() >= REDUNDANCY {
             nominees.retain(is_heard);
         }
+    }
+
+    fn is_silent(&self, cx: &Context, life: LifeId, interval: Duration) -> bool {
+        let answered_at = self.progress.get(&life).and_then(|of| of.answered_at);
+        let silent_since = answered_at.unwrap_or_default().max(self.term_start.1);
+        life != cx.me() && silent_since + interval * 3 <= cx.clocks.steady
     }
 
     fn responds(&self, cx: &Context, life: LifeId, interval: Duration) -> bool {
@@ -149,16 +151,19 @@ impl Selection {
             self.removal = None;
         }
         let mut nominees = nominate(cx, peers, voters);
-        let mut awaited = balance(shortlist(nominees.clone()));
-        awaited.retain(|life| !voters.contains(*life));
+        let best = balance(shortlist(nominees.clone()));
+        let mut awaited: Vec<_> = best.iter().copied().filter(|l| !voters.contains(*l)).collect();
         // A voter keeps its place until its replacement has answered. Otherwise three voters would
         // shrink to two in the meantime, which do not survive the loss of the leader's host.
         nominees.retain(|nominee| {
             voters.contains(nominee.life) || self.responds(cx, nominee.life, intervals.renewal)
         });
-        let mut nominees = shortlist(nominees);
         self.drop_silent(cx, &mut nominees, intervals.renewal);
-        let mut set = balance(nominees);
+        // A choice among fewer nominees can differ even if they include the best set. The voters
+        // would then change each time that the replies of the other members expire.
+        let is_available = |life: &LifeId| nominees.iter().any(|nominee| nominee.life == *life);
+        let mut set =
+            if best.iter().all(is_available) { best } else { balance(shortlist(nominees)) };
         debug_assert_eq!(set[0], cx.me(), "the leader is the first voter");
         set[1..].sort_unstable();
         let unconfirmed = self.plan_removal(cx, voters, &set);

@@ -113,7 +113,14 @@ impl Voter {
         let timeout = self.machine.round().map(|open| open.sent + round_time(open.request.lease));
         let is_stalled = timeout.is_some_and(|at| at <= cx.clocks.steady)
             || added.any(|life| !self.peers.is_present(*life));
-        if is_stalled && self.machine.roll_back() {
+        if is_stalled {
+            self.roll_back(cx);
+        }
+    }
+
+    /// Abandons a change of the voters that this node began and has not won.
+    pub(super) fn roll_back(&mut self, cx: &mut Context) {
+        if self.machine.roll_back() {
             self.log(cx, || "rolling back the change of voters".to_owned());
             // A node that has stepped down sends no round that could carry the configuration.
             self.send_voters(cx, self.present(), VotersStep::Query);
