@@ -47,15 +47,16 @@ pub(crate) enum Trigger {
     Request,
     /// A rumor. The peer may be getting the entries before and after these from other members.
     Push,
-    /// A rumor, but the peer is missing earlier entries. Their repair waits for the end of this
-    /// transfer, so nothing extends it.
-    PushPastGap,
 }
 
 /// Entries of one owner that are under way to the peer.
 #[derive(Clone, Debug)]
 pub(crate) struct InFlight {
     pub trigger: Trigger,
+    /// The peer is missing entries below those that have arrived. Their repair waits for the end of
+    /// this transfer, so nothing may extend it. For example, B streams A's entries 6 and 7 to C,
+    /// and receives 5 late. If each new write extended the transfer, C would never get 5.
+    pub is_past_gap: bool,
     /// First number.
     pub first: u64,
     /// Last number.
@@ -549,6 +550,7 @@ mod tests {
         let later = start + RECENT_KEPT;
         let flight = |until| InFlight {
             trigger: Trigger::Request,
+            is_past_gap: false,
             first: 1,
             to: 2,
             after: 2,

@@ -9,7 +9,7 @@ use crate::engine::address::unreached;
 use crate::engine::context::Context;
 use crate::engine::effects::Effect;
 use crate::engine::link::paths::watch::Sent;
-use crate::engine::members::peer::{Commit, LargeLost, PeerRecent, Trigger, has_passed};
+use crate::engine::members::peer::{Commit, LargeLost, PeerRecent, has_passed};
 use crate::engine::members::role::Relation;
 use crate::engine::membership::changes;
 use crate::engine::membership::{follow, orphans, pieces, refute};
@@ -271,11 +271,8 @@ fn acknowledge(recent: &mut PeerRecent, now: Time, row: &DigestRow) -> bool {
         (recent.acked_fast + fast.map(|piece| piece.bytes).sum::<usize>()).min(WINDOW_MAX);
     let arrived = flight.pieces.iter().filter(|piece| has_arrived(piece));
     let bytes: usize = arrived.clone().map(|piece| piece.bytes).sum();
-    if flight.is_pushed()
-        && arrived.clone().any(|piece| row.held.watermark < piece.to && row.held.has(piece.to))
-    {
-        flight.trigger = Trigger::PushPastGap;
-    }
+    flight.is_past_gap |= row.reset.is_none()
+        && arrived.clone().any(|piece| row.held.watermark < piece.to && row.held.has(piece.to));
     let sent = arrived.map(|piece| piece.at).min();
     let large = flight.large.len();
     flight.pieces.retain(|piece| !has_arrived(piece));

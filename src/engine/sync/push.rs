@@ -68,10 +68,10 @@ pub(in crate::engine) fn may_push(
     let is_next = flight.is_none_or(|flight| match flight.trigger {
         Trigger::Request => !flight.pieces.is_empty() && flight.after == after,
         Trigger::Push => flight.to <= after,
-        Trigger::PushPastGap => false,
     });
     accepts
         && is_next
+        && !flight.is_some_and(|flight| flight.is_past_gap)
         && !recent.committed.get(owner).is_some_and(|held| held.is_full())
         && after >= writer.log.floor()
         && receiver.claim.stage == JoinStage::Synced

@@ -254,7 +254,9 @@ fn missing(cx: &mut Context, peer: LifeId, mut owners: Vec<LifeId>) -> Vec<(usiz
     let may_go = |owner: &LifeId| {
         *owner != peer
             && match recent.in_flight.get(owner).filter(|f| f.until > cx.now) {
-                Some(flight) => !flight.pieces.is_empty() && !flight.is_pushed(),
+                Some(flight) => {
+                    !flight.pieces.is_empty() && !flight.is_pushed() && !flight.is_past_gap
+                }
                 None => recent.brake.allows(cx.now, *owner, || need(cx, recent, *owner)),
             }
     };
@@ -476,6 +478,7 @@ pub(super) fn new_flight(cx: &Context, peer: LifeId, owner: LifeId, until: Time)
     let (first, to, after, part, reset_floor) = Default::default();
     InFlight {
         trigger,
+        is_past_gap: false,
         first,
         to,
         after,

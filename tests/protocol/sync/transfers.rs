@@ -246,3 +246,25 @@ fn copies_of_a_value_do_not_pile_up_on_a_slow_stream() {
         }
     }
 }
+
+/// After a lost packet, a server streams entries past a gap that it fills only later. Further
+/// writes must not extend that transfer forever.
+#[test]
+fn observers_get_skipped_entries_while_writes_continue() {
+    for seed in seeds(3) {
+        let latency = Latency::exponential(25 * MS, MS / 4);
+        let mut world = equal_cluster(seed, Network { latency, ..Network::default() }, 3);
+        let observers: Vec<_> =
+            (0..10).map(|i| world.start(&format!("o{i}"), &[0], |s| s.observer = true)).collect();
+        world.run(10 * SECOND);
+        world.net.loss = 0.005;
+        for i in 0..1500_usize {
+            let size = if i % 50 == 0 { 20_000 } else { 100 };
+            world.set(0, &format!("key-{i}"), &noise(i, size), None);
+            world.run(10 * MS);
+            let Some(old) = i.checked_sub(400) else { continue };
+            let has_old = |node: &usize| has(&world, *node, "m0", &format!("key-{old}"));
+            assert!(observers.iter().all(has_old), "seed {seed}: key-{old} is missing after 4 s");
+        }
+    }
+}
