@@ -132,7 +132,11 @@ impl Detector {
     /// Handles the loss of several large datagrams. A small probe shows whether the size is the
     /// cause.
     pub(crate) fn on_datagrams_lost(&mut self, cx: &mut Context, life: LifeId) {
-        self.check_path(cx, life, Lost::Datagrams);
+        if cx.members.role_of(life).answers_probes() {
+            self.check_path(cx, life, Lost::Datagrams);
+        } else {
+            path::narrow_without_probe(cx, life);
+        }
     }
 
     /// Handles a member that has not acknowledged messages for a while. A probe with relays shows

@@ -80,6 +80,16 @@ fn narrow(cx: &mut Context, life: LifeId, path: Path) {
     });
 }
 
+/// Makes the packets to an observer smaller. It answers no probes, so random loss cannot be ruled
+/// out, and there is no warning. A needless reduction only costs more packets for a while.
+pub(super) fn narrow_without_probe(cx: &mut Context, life: LifeId) {
+    let limit = smaller(cx.outbox.limit_to(life));
+    if limit < cx.outbox.limit_to(life) {
+        cx.outbox.paths.narrow(cx.now, life, limit);
+        cx.effects.push(Effect::PathChanged(life));
+    }
+}
+
 /// Handles a stalled stream on a path that carries full-size datagrams. Only a repetition warns.
 fn on_stream_stalled(cx: &mut Context, life: LifeId) {
     if !cx.outbox.paths.on_stream_failed(cx.now, life) {

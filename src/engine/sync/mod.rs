@@ -198,6 +198,10 @@ impl Sync {
         let Some(owners) = cx.members.get(peer).map(|m| m.peer.recent().committed.owners()) else {
             return;
         };
+        // The old path explains why entries have not helped, so they need no backoff.
+        if let Some(recent) = cx.members.get_mut(peer).and_then(|m| m.peer.recent_if_any()) {
+            recent.brake = Default::default();
+        }
         self.uploads.send_missing(cx, peer, owners);
     }
 

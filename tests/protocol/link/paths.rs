@@ -14,7 +14,7 @@ use gossip_sim::faults::adversary::{self, Adversary};
 use gossip_sim::run::{MS, SECOND, all_hold, at_rest, converge, must, seeds};
 use gossip_sim::world::{Network, World};
 
-use crate::helpers::{listen, settled, taken, warnings, writes};
+use crate::helpers::{has, listen, noise, settled, taken, warnings, writes};
 
 /// Number of small values that a newcomer must get.
 const VALUES: usize = 3000;
@@ -381,4 +381,40 @@ fn datagram_above_path_mtu_shrinks_those_of_its_path() {
     world.run(605 * SECOND);
     assert_eq!(world.nodes[0].metric("paths_narrow"), 0);
     settled(&mut world, 1);
+}
+
+#[test]
+fn observer_behind_a_small_mtu_gets_large_values() {
+    for seed in seeds(2) {
+        for size in [2_000, 40_000] {
+            let mut world = at_rest(seed, Network::default(), 3);
+            let observer = world.start("observer", &[0], |settings| settings.observer = true);
+            world.nodes[observer].datagram_max = 1300;
+            world.run(5 * SECOND);
+            world.set(0, "large", &noise(0, size), None);
+            let has_value = |w: &World| has(w, observer, "m0", "large");
+            assert!(world.run_until(60 * SECOND, 100 * MS, has_value), "seed {seed}: {size} B");
+        }
+    }
+}
+
+/// The stream fails just after the transfer has begun. The receiver has its announcement, and would
+/// not repeat the request for 3 s.
+#[test]
+fn transfer_falls_back_to_datagrams_as_soon_as_its_stream_fails() {
+    for seed in seeds(2) {
+        let mut world = at_rest(seed, Network::default(), 1);
+        let observer = world.start("observer", &[0], |settings| settings.observer = true);
+        world.run(5 * SECOND);
+        world.nodes[observer].tcp_blocked = true;
+        let before = world.traffic.messages;
+        world.set(0, "large", &noise(0, 40_000), None);
+        assert!(world.run_until(SECOND, MS / 10, |w| w.traffic.messages > before), "seed {seed}");
+        let (to, why) = (world.nodes[observer].address, SendFailure::NoConnection);
+        world.call(0, |engine, now| {
+            engine.handle_send_failed(now, to, Path::Stream, why, "refused")
+        });
+        let has_value = |w: &World| has(w, observer, "m0", "large");
+        assert!(world.run_until(500 * MS, MS, has_value), "seed {seed}");
+    }
 }
