@@ -29,12 +29,11 @@ impl Oversized {
         Oversized(BTreeMap::new())
     }
 
-    /// Whether an owner's next oversized piece must wait for the last batch. A new reset need not
-    /// wait, because the peer discards the pieces that do not belong to it.
-    pub(crate) fn blocks(&self, now: Time, owner: LifeId, reset_floor: u64) -> bool {
-        self.0.get(&owner).is_some_and(|batch| {
-            batch.until > now && batch.pieces.iter().any(|piece| piece.reset_floor == reset_floor)
-        })
+    /// The last number of an owner's batch, if it is still in flight. A new reset ignores the
+    /// batch, because the peer will not acknowledge pieces that do not belong to it.
+    pub(crate) fn end(&self, now: Time, owner: LifeId, reset_floor: u64) -> Option<u64> {
+        let last = self.0.get(&owner).filter(|batch| batch.until > now)?.pieces.last()?;
+        (last.reset_floor == reset_floor).then_some(last.to)
     }
 
     /// Replaces an owner's batch.

@@ -344,26 +344,33 @@ fn send_datagrams(cx: &mut Context, source: Source<'_>, to: Target, bytes_max: u
     let room = cx.outbox.room_to(peer);
     // A frame that fits no datagram would go on a stream.
     let cuts = cx.outbox.paths.lacks_streams(peer);
-    let (mut bytes, mut skipped, mut oversized) = (0, 0, Vec::new());
+    let (mut bytes, mut skipped) = (0, 0);
+    let (mut oversized, mut has_datagram) = (Vec::new(), false);
     while bytes + skipped < bytes_max {
         let Some(piece) = next_piece(cx, peer, source, &flight, (room, cuts)) else { break };
         let Some(recent) = cx.members.get(peer).map(|p| p.peer.recent()) else { break };
         let is_oversized = piece.body.len() > room && !cuts;
-        let must_wait = is_oversized && recent.oversized.blocks(cx.now, owner, piece.reset_floor);
-        // The pieces of a reset must arrive in order, so one round uses either path but not both.
         let is_reset = piece.reset_floor > 0 || recent.resets.contains_key(&owner);
-        let changes_path = bytes > 0 && is_oversized == oversized.is_empty();
-        if is_reset && (must_wait || changes_path) {
-            break;
-        }
-        if must_wait {
-            flight.after = piece.to;
+        // A datagram must not cover the numbers on the stream. If their entries were overwritten,
+        // the peer would acknowledge them early, and discard the values when they arrive.
+        if let Some(end) = recent.oversized.end(cx.now, owner, piece.reset_floor)
+            && !cuts
+            && (is_oversized || piece.first <= end)
+        {
+            if is_reset {
+                break; // Its pieces must arrive in order.
+            }
+            flight.after = if piece.first <= end { end } else { piece.to };
             skipped += piece.body.len();
             continue;
         }
         let sent = flight.add(&piece, cx.now);
+        has_datagram |= !is_oversized;
         if is_oversized {
-            oversized.push(sent);
+            // A reset needs a piece again if it overtakes a datagram, or if that datagram is lost.
+            if !(is_reset && has_datagram) {
+                oversized.push(sent);
+            }
             cx.outbox.paths.watch.on_sent(cx.now, peer);
         } else if sent.bytes > large {
             flight.large.push(sent);

@@ -268,3 +268,24 @@ fn observers_get_skipped_entries_while_writes_continue() {
         }
     }
 }
+
+/// The datagrams of the small key must not cover the number of the large value that is in flight.
+/// The receiver would discard that value, and its acknowledgement would release the next version.
+#[test]
+fn large_hot_key_crosses_a_slow_link_beside_a_small_hot_key() {
+    for seed in seeds(3) {
+        let mut world = World::new(seed, Network::default());
+        world.base.rumors = false;
+        cluster(&mut world, 2);
+        converge(&mut world, seed, 20 * SECOND);
+        world.net.uplink = Some(Uplink { rate: 10e3, queue: 100 * MS });
+        let mut written = Vec::new();
+        for i in 0..400 {
+            world.set(0, "small", &noise(i, 8), None);
+            written.push(world.set(0, "large", &noise(i, 4000), None).unwrap());
+            world.run(50 * MS);
+        }
+        let seen = world.nodes[1].store.entry("large", world.nodes[0].nonce).map(|e| e.seq());
+        assert!(seen >= Some(written[340]), "seed {seed}: version {seen:?} is over 3 s old");
+    }
+}
