@@ -441,7 +441,14 @@ namespace ClusterGossip.Tests
                     Repeat(() => node.Leave());
                     return 0;
                 case "timer":
-                    Kept.Add(new Timer(_ => node.Get("key:own"), null, 0, 1));
+                    Timer timer = new Timer(_ => node.Get("key:own"), null, 0, 1);
+                    Kept.Add(timer);
+#if !NET
+                    // Mono can deadlock if a timer fires during its own shutdown. This handler runs
+                    // after the library's handler, so the timer still reads while the node closes.
+                    AppDomain.CurrentDomain.ProcessExit += (sender, arguments) => timer.Dispose();
+#endif
+                    AwaitIdleThreadsAtExit();
                     return 0;
                 case "awaiting":
                     Kept.Add(node.WaitForMembersAsync(99));
