@@ -65,7 +65,7 @@ impl JobFailures {
 }
 
 /// The result of [`Store::report_job_failure`].
-pub(crate) struct FailureReport {
+pub struct FailureReport {
     /// If false, the caller ends the job and passes the error on.
     pub goes_on: bool,
     /// What was logged.
@@ -74,7 +74,7 @@ pub(crate) struct FailureReport {
 
 impl Store {
     /// Reports that the work of `term` has failed, and decides whether the job goes on.
-    pub(crate) fn report_job_failure(
+    pub fn report_job_failure(
         &self,
         now: Time,
         seat: &Seat,

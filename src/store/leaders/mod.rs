@@ -116,6 +116,10 @@ impl Seat {
         self.state.lock().work.retries()
     }
 
+    pub(crate) fn failed_term(&self) -> u64 {
+        self.state.lock().work.failed_term
+    }
+
     pub(crate) fn is_job(&self) -> bool {
         self.state.lock().work.job.is_some()
     }
@@ -154,11 +158,12 @@ pub struct Candidate {
     pub options: LeaderOptions,
     /// The term in which it leads; 0 if it does not.
     pub term: u64,
-    /// What it reports about other leaders.
+    /// What decides between it and other candidates.
     pub rivalry: Rivalry,
 }
 
-/// The fields of a candidacy that resolve a split brain in an election without a quorum.
+/// The fields of a candidacy that order the candidates, and that resolve a split brain in an
+/// election without a quorum.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Rivalry {
     /// Number of candidates on the side of a leader that sees another leader, and otherwise 0.
@@ -166,6 +171,8 @@ pub struct Rivalry {
     pub side: Option<u32>,
     /// A term that the leader must exceed.
     pub highest_term: u64,
+    /// The last term in which the job failed with the retry option, or 0.
+    pub failed_term: u64,
 }
 
 impl Candidate {
@@ -189,7 +196,8 @@ impl Store {
             u32::MAX => LeaderOptions::new().auto_quorum().lease(lease),
             quorum => LeaderOptions::new().quorum(quorum as usize).lease(lease),
         };
-        let rivalry = Rivalry { side: read.side, highest_term: read.highest_term };
+        let proto::Candidacy { side, highest_term, failed_term, .. } = read;
+        let rivalry = Rivalry { side, highest_term, failed_term };
         let member = self.members.get(view.entry.head().life.nonce)?;
         (read.term < COUNTER_LIMIT).then_some(Candidate {
             member,
@@ -243,9 +251,10 @@ impl Store {
         options: LeaderOptions,
         (term, rivalry): (u64, Rivalry),
     ) -> Result<u64> {
-        let Rivalry { side, highest_term } = rivalry;
+        let Rivalry { side, highest_term, failed_term } = rivalry;
         let (quorum, lease_ms) = (options.wire_quorum(), options.lease.as_millis() as u32);
-        let value = proto::Candidacy { quorum, lease_ms, term, side, highest_term }.encode_to_vec();
+        let value = proto::Candidacy { quorum, lease_ms, term, side, highest_term, failed_term }
+            .encode_to_vec();
         self.set_reserved(now, key, SetRequest::if_changed(TYPE_URL, &value))
     }
 

@@ -60,6 +60,8 @@ pub(super) struct Work {
     /// The candidacy ends without a sign that the work has stopped.
     pub is_abandoned: bool,
     pub history: History,
+    /// The last term in which a job with the retry option failed or hung, or 0.
+    pub failed_term: u64,
     running: Option<Running>,
     /// The last term whose job has returned.
     finished: Option<u64>,
@@ -109,6 +111,9 @@ impl Work {
             return Intent::Lead { until };
         }
         self.stalled = held;
+        if self.retries() {
+            self.failed_term = term;
+        }
         Intent::Abstain("its work reported no progress within the watchdog timeout")
     }
 
@@ -171,6 +176,7 @@ impl Work {
         } else if self.job.is_none_or(|job| job.once) {
             Failure::OnlyTerm
         } else if self.retries() {
+            self.failed_term = self.running_term().unwrap_or(self.failed_term);
             Failure::Retried(self.history.back_off(now, run_time))
         } else if is_lost {
             Failure::AfterTerm

@@ -101,4 +101,7 @@ pub struct Candidacy {
     /// Without a quorum: a term that the leader must exceed.
     #[prost(uint64, tag = "5")]
     pub highest_term: u64,
+    /// The last term in which the member's job failed with the retry option, or 0.
+    #[prost(uint64, tag = "6")]
+    pub failed_term: u64,
 }

@@ -3,6 +3,7 @@
 mod auto_quorum;
 mod bans;
 pub(crate) mod deliveries;
+mod failing_jobs;
 mod handoff;
 mod heartbeat;
 mod leaders;

@@ -103,7 +103,7 @@ impl Claim {
         }
         let since = *self.vacant_since.get_or_insert(now);
         let earliest = since.max(office.quiet_until).max(self.quiet_until);
-        let turn = earliest + field.delay(cx, None, |_| true);
+        let turn = earliest + field.delay(cx, office.failed_term(), None, |_| true);
         if now < turn {
             return turn;
         }

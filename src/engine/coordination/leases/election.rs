@@ -147,7 +147,10 @@ impl Election {
             self.voter.withdraw(cx);
             return Ok(now + round_time(office.options.lease));
         }
-        match office.seat.intent(now) {
+        // This can expire the watchdog, which counts as a failure.
+        let intent = office.seat.intent(now);
+        office.report_failure(cx);
+        match intent {
             Intent::Lead { .. } => {}
             Intent::Abstain(why) => {
                 office.lose(cx, why);

@@ -81,19 +81,25 @@ impl Field {
         standing(other) > standing(&cx.members.local().claim.contact)
     }
 
-    /// Time for which this node lets others try first. Voters come first. `last` has had its turn,
-    /// and comes last.
+    /// Time for which this node lets others try first. `last` has had its turn, and comes last.
+    /// The rest are ordered by their job's last failure, and then voters come first.
+    ///
+    /// Suppose that A and B cannot reach the database, and the job fails once a minute. A's backoff
+    /// is over when B fails, so in a fixed order they would alternate, and C would never lead.
     pub(super) fn delay(
         &self,
         cx: &Context,
+        failed_term: u64,
         last: Option<LifeId>,
         is_voter: impl Fn(LifeId) -> bool,
     ) -> Duration {
-        let group = |life| (Some(life) == last, !is_voter(life));
-        let is_before = |other: &&Candidate| match group(other.life()).cmp(&group(cx.me())) {
-            Ordering::Equal => self.precedes(cx, &other.member),
-            order => order.is_lt(),
-        };
+        let group = |life, failed_term: u64| (Some(life) == last, failed_term, !is_voter(life));
+        let own = group(cx.me(), failed_term);
+        let is_before =
+            |other: &&Candidate| match group(other.life(), other.rivalry.failed_term).cmp(&own) {
+                Ordering::Equal => self.precedes(cx, &other.member),
+                order => order.is_lt(),
+            };
         TURN * self.alive_others().filter(is_before).count() as u32
     }
 

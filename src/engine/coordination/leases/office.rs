@@ -55,7 +55,7 @@ impl Office {
             quiet_until: Time::default(),
             created_at: now,
             has_led: false,
-            rivalry: Rivalry { side: (options.quorum == 0).then_some(0), highest_term: 0 },
+            rivalry: Rivalry { side: (options.quorum == 0).then_some(0), ..Rivalry::default() },
         }
     }
 
@@ -132,6 +132,19 @@ impl Office {
     /// Publishes a term that the leader must exceed.
     pub(super) fn report_term(&mut self, cx: &mut Context, term: u64) {
         if std::mem::replace(&mut self.rivalry.highest_term, term) != term {
+            self.publish(cx);
+        }
+    }
+
+    /// The last failed term that this node has published.
+    pub(super) fn failed_term(&self) -> u64 {
+        self.rivalry.failed_term
+    }
+
+    /// Publishes a new failure of the job, so that all candidates agree on the turn order.
+    pub(super) fn report_failure(&mut self, cx: &mut Context) {
+        let term = self.seat.failed_term();
+        if std::mem::replace(&mut self.rivalry.failed_term, term) != term {
             self.publish(cx);
         }
     }

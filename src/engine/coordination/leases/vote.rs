@@ -319,11 +319,11 @@ impl Vote {
         let Some(earliest) = earliest.filter(|_| office.may_campaign(cx, field)) else {
             return Time::NEVER;
         };
-        let last = machine.granter.holder();
+        let (failed_term, last) = (office.failed_term(), machine.granter.holder());
         let delay = match options.is_auto_quorum() {
             true if machine.voters().is_empty() => field.delay_by_age(cx),
-            true => field.delay(cx, last, |life| machine.voters().contains(life)),
-            false => field.delay(cx, last, |_| true),
+            true => field.delay(cx, failed_term, last, |life| machine.voters().contains(life)),
+            false => field.delay(cx, failed_term, last, |_| true),
         };
         machine.granter.free_at().max(office.quiet_until).max(earliest) + delay
     }

@@ -1,0 +1,69 @@
+//! A job with the retry option that keeps failing must reach every replica.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use cluster_gossip::model::JobOptions;
+use cluster_gossip::store::leaders::Seat;
+use gossip_sim::run::{SECOND, at_rest, seeds};
+use gossip_sim::world::{Network, World};
+
+use super::leaders::{NAME, succession, the_leader};
+
+const REPLICAS: usize = 5;
+
+/// Longer than the first backoffs, so that the previous leader is always ready again.
+const RUN_TIME: Duration = Duration::from_secs(5);
+
+fn start_job(world: &mut World, node: usize, options: JobOptions) -> Arc<Seat> {
+    let (seat, election) = (Arc::new(Seat::for_job(1, NAME, options)), options.election);
+    let clocks = world.nodes[node].clocks(world.now);
+    world.nodes[node].seats.push((seat.clone(), election));
+    world.call(node, |engine, now| engine.stand((now, clocks), seat.clone(), election)).unwrap();
+    seat
+}
+
+/// Lets the leader's job hang if it has a watchdog, and otherwise fail. Returns that leader.
+fn fail_once(seed: u64, world: &mut World, seats: &[Arc<Seat>], options: JobOptions) -> usize {
+    let leader = the_leader(seed, world);
+    let (store, seat) = (world.nodes[leader].store.clone(), &seats[leader]);
+    let steady = |world: &World| world.nodes[leader].clocks(world.now).steady;
+    let term = store.take_term(steady(world), seat).unwrap().unwrap().unwrap();
+    world.run(RUN_TIME);
+    if options.watchdog.is_some() {
+        succession(seed, world, leader);
+    } else {
+        assert!(store.report_job_failure(steady(world), seat, term, "timeout").goes_on);
+    }
+    store.finish_work(steady(world), seat, Some(term));
+    world.leases.resign(world.now, NAME, leader);
+    succession(seed, world, leader);
+    leader
+}
+
+/// The second round covers an outage on all replicas, from which only some of them recover.
+fn assert_replicas_rotate(auto_quorum: JobOptions) {
+    for seed in seeds(3) {
+        for options in [auto_quorum, auto_quorum.quorum(3), auto_quorum.quorum(0)] {
+            let mut world = at_rest(seed, Network::default(), REPLICAS);
+            let seats: Vec<_> = (0..REPLICAS).map(|n| start_job(&mut world, n, options)).collect();
+            world.run(2 * SECOND);
+            for _ in 0..2 {
+                let leaders = [(); REPLICAS].map(|()| fail_once(seed, &mut world, &seats, options));
+                let distinct = BTreeSet::from(leaders).len();
+                assert_eq!(distinct, REPLICAS, "seed {seed}, {options:?}: {leaders:?}");
+            }
+        }
+    }
+}
+
+#[test]
+fn failing_job_reaches_every_replica_before_it_repeats() {
+    assert_replicas_rotate(JobOptions::new().lease(SECOND).retry());
+}
+
+#[test]
+fn hanging_job_reaches_every_replica_before_it_repeats() {
+    assert_replicas_rotate(JobOptions::new().lease(SECOND).retry().watchdog(RUN_TIME));
+}
