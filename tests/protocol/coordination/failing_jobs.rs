@@ -6,12 +6,16 @@ use std::time::Duration;
 
 use cluster_gossip::model::JobOptions;
 use cluster_gossip::store::leaders::Seat;
-use gossip_sim::run::{SECOND, at_rest, seeds};
-use gossip_sim::world::{Network, World};
+use gossip_sim::run::{SECOND, seeds};
+use gossip_sim::world::World;
 
 use super::leaders::{NAME, succession, the_leader};
+use super::lost_hosts::{Service, Shared};
 
-const REPLICAS: usize = 5;
+const REPLICAS: usize = 6;
+
+/// Workers on each host. With the automatic quorum, the uneven layout has three non-voters.
+const LAYOUTS: [[u8; 3]; 2] = [[2, 2, 2], [4, 1, 1]];
 
 /// Longer than the first backoffs, so that the previous leader is always ready again.
 const RUN_TIME: Duration = Duration::from_secs(5);
@@ -44,9 +48,9 @@ fn fail_once(seed: u64, world: &mut World, seats: &[Arc<Seat>], options: JobOpti
 
 /// The second round covers an outage on all replicas, from which only some of them recover.
 fn assert_replicas_rotate(auto_quorum: JobOptions) {
-    for seed in seeds(3) {
-        for options in [auto_quorum, auto_quorum.quorum(3), auto_quorum.quorum(0)] {
-            let mut world = at_rest(seed, Network::default(), REPLICAS);
+    for (seed, workers) in seeds(2).into_iter().flat_map(|seed| LAYOUTS.map(|it| (seed, it))) {
+        for options in [auto_quorum, auto_quorum.quorum(4), auto_quorum.quorum(0)] {
+            let mut world = Service::start(seed, workers, Shared::Address).world;
             let seats: Vec<_> = (0..REPLICAS).map(|n| start_job(&mut world, n, options)).collect();
             world.run(2 * SECOND);
             for _ in 0..2 {

@@ -16,21 +16,21 @@ fn auto() -> LeaderOptions {
 }
 
 /// Workers on three hosts, with a round-trip time of about 10 ms.
-struct Service {
+pub(super) struct Service {
     seed: u64,
-    world: World,
+    pub world: World,
     hosts: [Vec<usize>; 3],
 }
 
 /// How the workers of one host can be recognized.
 #[derive(Clone, Copy, PartialEq)]
-enum Shared {
+pub(super) enum Shared {
     Address,
     Zone,
 }
 
 impl Service {
-    fn start(seed: u64, workers: [u8; 3], shared: Shared) -> Service {
+    pub(super) fn start(seed: u64, workers: [u8; 3], shared: Shared) -> Service {
         println!("seed {seed}: {workers:?} workers");
         let latency = Latency::exponential(4 * MS, MS);
         let mut world = World::new(seed, Network { latency, ..Network::default() });

@@ -114,6 +114,11 @@ impl Election {
         }
         let finish_at = self.vote.finish_term(cx, &mut self.voter).unwrap_or(Time::NEVER);
         self.voter.on_timeout(cx);
+        if let Some(office) = &mut self.office
+            && !matches!(self.voter.machine.state(), State::Deposed { .. })
+        {
+            office.on_lease_expired(cx);
+        }
         self.publish_voter(cx);
         self.report_vacancy(cx);
         let step_at = *stepped.as_ref().unwrap_or(&Time::NEVER);
@@ -153,7 +158,7 @@ impl Election {
         match intent {
             Intent::Lead { .. } => {}
             Intent::Abstain(why) => {
-                office.lose(cx, why);
+                office.abstain(cx, why);
                 self.voter.stop_campaigning(cx);
             }
             Intent::Release => {

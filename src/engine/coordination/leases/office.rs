@@ -43,6 +43,8 @@ pub(super) struct Office {
     /// This candidacy has had a tenure.
     pub has_led: bool,
     rivalry: Rivalry,
+    /// A term that has ended, but stays published until its lease has run out.
+    expiring_term: Option<u64>,
 }
 
 impl Office {
@@ -56,6 +58,7 @@ impl Office {
             created_at: now,
             has_led: false,
             rivalry: Rivalry { side: (options.quorum == 0).then_some(0), ..Rivalry::default() },
+            expiring_term: None,
         }
     }
 
@@ -88,6 +91,26 @@ impl Office {
     pub(super) fn lose(&mut self, cx: &mut Context, why: &str) {
         if self.tenure.is_some() {
             self.end_term(cx, why);
+            self.publish(cx);
+        }
+    }
+
+    /// Ends the tenure because the application cannot lead. A failed term stays published until
+    /// [`Office::on_lease_expired`], so that voters and non-voters start their turns together.
+    ///
+    /// Suppose that A's job hangs. Voter B waits until its grant to A has expired. Non-voter C sees
+    /// only A's entry, so it would always request the lease first, even if its own job hangs too.
+    pub(super) fn abstain(&mut self, cx: &mut Context, why: &str) {
+        let has_failed = self.tenure.is_some_and(|tenure| tenure.term == self.failed_term());
+        if has_failed && self.options.is_auto_quorum() {
+            self.expiring_term = Some(self.failed_term());
+        }
+        self.lose(cx, why);
+    }
+
+    /// Withdraws a term that [`Office::abstain`] has left published.
+    pub(super) fn on_lease_expired(&mut self, cx: &mut Context) {
+        if self.expiring_term.take().is_some() {
             self.publish(cx);
         }
     }
@@ -151,7 +174,7 @@ impl Office {
 
     /// Publishes the candidacy, with the term.
     pub(super) fn publish(&self, cx: &mut Context) {
-        let term = self.tenure.map_or(0, |tenure| tenure.term);
+        let term = self.tenure.map(|tenure| tenure.term).or(self.expiring_term).unwrap_or(0);
         match cx.store.publish_candidacy(
             cx.now,
             &lead_key(&self.seat.name),
