@@ -54,9 +54,12 @@ class Capture(threading.Thread):
 
     def run(self):
         while True:
+            # Only drains the buffer, because other programs may never let the device go quiet.
+            if self.ended.is_set():
+                self.socket.setblocking(False)
             try:
                 packet, (_, _, kind, *_) = self.socket.recvfrom(1 << 17)
-            except TimeoutError:
+            except (TimeoutError, BlockingIOError):
                 if self.ended.is_set():
                     return
                 continue
