@@ -41,6 +41,7 @@ use cluster_gossip::store::entries::entry::EntryView;
 use cluster_gossip::store::events::Event;
 use cluster_gossip::store::events::queue::TakeError;
 use cluster_gossip::time::Time;
+use cluster_gossip::wire::value::{self, Plain};
 
 use crate::world::{self, SimNode, World};
 pub use bans::takes_part;
@@ -457,22 +458,41 @@ pub fn compare_offsets(
 /// and a few comparisons.
 const QUIET_MAX: u64 = 50;
 
-/// Checks that no two members keep each other busy, over a second in which nobody writes and no
-/// fault lasts.
+/// Datagrams that bring one write to an observer: notice, request, entry and acknowledgement.
+const DATAGRAMS_PER_WRITE: u64 = 4;
+
+/// Checks that no two members keep each other busy, over a second in which no application writes
+/// and no fault lasts.
+///
+/// A member still writes when it withdraws an expired warning. For example, if 20 members saw the
+/// same fault, an observer fetches 20 writes from its server a minute later.
 pub fn quiet(world: &mut World) -> Result<(), String> {
+    let warnings: Vec<_> =
+        world.members().into_iter().map(|node| (node, published_warnings(world, node))).collect();
     world.begin_second();
     // The count ends with the second.
     world.run(Duration::from_millis(999));
-    quiet_pair(world)
+    let writers = warnings.iter().filter(|(node, count)| published_warnings(world, *node) < *count);
+    quiet_pair(world, writers.count() as u64)
 }
 
-/// Checks the datagrams of the current second.
-pub fn quiet_pair(world: &World) -> Result<(), String> {
+/// Counts the warnings that a member publishes, one per line.
+fn published_warnings(world: &World, node: usize) -> usize {
+    let Some(view) = world.nodes[node].store.get_own(world.now, key::WARNINGS) else { return 0 };
+    match value::read(view.entry.type_url(), view.entry.value(), false) {
+        Plain::Text(text) => text.lines().count(),
+        _ => 0,
+    }
+}
+
+/// Checks the datagrams of the current second, in which `withdrawals` members withdrew a warning.
+pub fn quiet_pair(world: &World, withdrawals: u64) -> Result<(), String> {
     let ((a, b), sent) = world.busiest_pair();
-    if sent > QUIET_MAX {
+    let limit = QUIET_MAX + withdrawals * DATAGRAMS_PER_WRITE;
+    if sent > limit {
         return Err(format!(
             "quiet: {sent} datagrams between {a} and {b} in a second without any news, where \
-             {QUIET_MAX} are the most"
+             {limit} are the most"
         ));
     }
     Ok(())

@@ -357,7 +357,39 @@ fn busy_pair_in_quiet_second_is_reported() {
         world.set(0, "k", &[i], None);
         world.run(Duration::from_millis(4));
     }
-    fails(checks::quiet_pair(&world), "quiet");
+    fails(checks::quiet_pair(&world, 0), "quiet");
+}
+
+/// Starts 30 members and an observer. The warnings of all members are just beginning to expire.
+fn cluster_with_expiring_warnings() -> World {
+    let mut world = at_rest(1, Network::default(), 30);
+    let members = world.members();
+    world.start("observer", &[0], |s| s.observer = true);
+    let stranger = world.start("stranger", &members, |s| s.cluster = "staging".into());
+    world.run(5 * SECOND);
+    world.lose_host(stranger);
+    world.run(5 * SECOND);
+    let all_warn = |w: &World| members.iter().all(|n| checks::published_warnings(w, *n) == 1);
+    assert!(all_warn(&world));
+    assert!(world.run_until(70 * SECOND, Duration::from_millis(10), |w| !all_warn(w)));
+    world
+}
+
+#[test]
+fn expiring_warnings_are_not_idle_traffic() {
+    let mut world = cluster_with_expiring_warnings();
+    checks::quiet(&mut world).expect("only warnings expire");
+    fails(checks::quiet_pair(&world, 0), "quiet");
+}
+
+#[test]
+fn busy_pair_is_reported_while_warnings_expire() {
+    let mut world = cluster_with_expiring_warnings();
+    let busy = |s: &mut Settings| s.probe_interval = Duration::from_millis(10);
+    let seed = world.start("a", &[], busy);
+    world.start("b", &[seed], busy);
+    fails(checks::quiet(&mut world), "quiet");
+    assert_eq!(world.busiest_pair().0, ("a", "b"));
 }
 
 #[test]
