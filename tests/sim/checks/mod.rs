@@ -487,13 +487,18 @@ fn published_warnings(world: &World, node: usize) -> usize {
 
 /// Checks the datagrams of the current second, in which `withdrawals` members withdrew a warning.
 pub fn quiet_pair(world: &World, withdrawals: u64) -> Result<(), String> {
-    let ((a, b), sent) = world.busiest_pair();
-    let limit = QUIET_MAX + withdrawals * DATAGRAMS_PER_WRITE;
-    if sent > limit {
-        return Err(format!(
-            "quiet: {sent} datagrams between {a} and {b} in a second without any news, where \
-             {limit} are the most"
-        ));
+    // Only an observer needs the allowance, because it fetches every write from a single server.
+    let limits = [
+        (world.busiest_pair_among(|node| !world.nodes[node].settings.observer), QUIET_MAX),
+        (world.busiest_pair(), QUIET_MAX + withdrawals * DATAGRAMS_PER_WRITE),
+    ];
+    for (((a, b), sent), limit) in limits {
+        if sent > limit {
+            return Err(format!(
+                "quiet: {sent} datagrams between {a} and {b} in a second without any news, where \
+                 {limit} are the most"
+            ));
+        }
     }
     Ok(())
 }

@@ -393,6 +393,18 @@ fn busy_pair_is_reported_while_warnings_expire() {
 }
 
 #[test]
+fn only_observers_get_an_allowance_while_warnings_expire() {
+    let mut world = cluster_with_expiring_warnings();
+    let busy = |s: &mut Settings| s.probe_interval = Duration::from_millis(80);
+    let seed = world.start("a", &[], busy);
+    world.start("b", &[seed], busy);
+    let error = checks::quiet(&mut world).expect_err("two members exceed the idle limit");
+    assert!(error.contains("between a and b"), "{error}");
+    let ((_, busiest), _) = world.busiest_pair();
+    assert_eq!(busiest, "observer", "the busier observer must not hide the two members");
+}
+
+#[test]
 fn missing_live_and_present_dead_member_are_reported() {
     let bounds = Bounds::default();
     let view = |lives, present, calm| View { observer: "a", subject: "b", lives, present, calm };

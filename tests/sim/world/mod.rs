@@ -646,7 +646,12 @@ impl World {
     /// Returns the ids of the two members with the most datagrams between them in the current
     /// second, and their number.
     pub fn busiest_pair(&self) -> ((&str, &str), u64) {
-        let ((a, b), sent) = self.pairs.busiest();
+        self.busiest_pair_among(|_| true)
+    }
+
+    /// Like [`World::busiest_pair`], but only among the nodes that `include` accepts.
+    pub fn busiest_pair_among(&self, include: impl Fn(usize) -> bool) -> ((&str, &str), u64) {
+        let ((a, b), sent) = self.pairs.busiest(include);
         let id = |n: usize| self.nodes.get(n).map_or("", |node| &node.id);
         ((id(a), id(b)), sent)
     }

@@ -16,9 +16,10 @@ impl Pairs {
         self.0.clear();
     }
 
-    /// Returns the two nodes with the most datagrams between them, and their number.
-    pub(super) fn busiest(&self) -> ((usize, usize), u64) {
-        let counts = self.0.iter().map(|(pair, count)| (*count, *pair));
+    /// Returns the two included nodes with the most datagrams between them, and their number.
+    pub(super) fn busiest(&self, include: impl Fn(usize) -> bool) -> ((usize, usize), u64) {
+        let pairs = self.0.iter().filter(|((a, b), _)| include(*a) && include(*b));
+        let counts = pairs.map(|(pair, count)| (*count, *pair));
         counts.max().map_or(((0, 0), 0), |(count, pair)| (pair, count))
     }
 }
