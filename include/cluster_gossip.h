@@ -55,7 +55,7 @@
 #include <stdint.h>
 
 // The version of this header as 0xMMmmpp00.
-#define GOSSIP_VERSION_NUMBER 0x00030000
+#define GOSSIP_VERSION_NUMBER 0x00040000
 // As the length of a key or text: it ends at its NUL.
 #define GOSSIP_NUL SIZE_MAX
 // As a quorum: a majority of a voter set that follows the candidates.

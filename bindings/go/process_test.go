@@ -157,7 +157,7 @@ func TestReadme(t *testing.T) {
 	must(t, err)
 	const path = "github.com/cluster-gossip/cluster-gossip/bindings/go"
 	folder := t.TempDir()
-	module := fmt.Sprintf("module readme\n\ngo 1.24\n\nrequire %s v0.3.0\n\nreplace %s => %s\n",
+	module := fmt.Sprintf("module readme\n\ngo 1.24\n\nrequire %s v0.4.0\n\nreplace %s => %s\n",
 		path, path, binding)
 	must(t, os.WriteFile(filepath.Join(folder, "go.mod"), []byte(module), 0o600))
 	must(t, os.WriteFile(filepath.Join(folder, "main.go"), []byte(found[0][1]), 0o600))

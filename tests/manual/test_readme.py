@@ -85,7 +85,7 @@ def rust_program(path):
 def go_program(path):
     """Builds a separate module, as a user's would be."""
     module = path.parent
-    lines = ["module readme-program", "go 1.24", f"require {GO_BINDING} v0.3.0"]
+    lines = ["module readme-program", "go 1.24", f"require {GO_BINDING} v0.4.0"]
     lines.append(f"replace {GO_BINDING} => {ROOT}/bindings/go")
     (module / "go.mod").write_text("\n".join(lines))
     run(f"{ROOT}/bindings/go/repo-go vet -C {module} .")
