@@ -23,7 +23,7 @@ PROGRAM = BUILT / "delay"
 
 def build() -> None:
     compiler = [os.environ.get("CC", "cc"), "-std=c11", "-D_GNU_SOURCE", "-O2"]
-    subprocess.run([*compiler, HERE / "delay.c", "-o", PROGRAM], check=True)
+    subprocess.run([*compiler, HERE / "../../tests/lab/delay.c", "-o", PROGRAM], check=True)
 
 
 def configure(command: str) -> None:
