@@ -4,8 +4,6 @@
 driver.py COMMAND...    plays the scenario with this program as the peer
 """
 
-import collections
-import contextlib
 import functools
 import itertools
 import os
@@ -14,13 +12,13 @@ import re
 import shlex
 import subprocess
 import sys
-import threading
 import time
 
 HERE = pathlib.Path(__file__).resolve().parent
 # Scripts use this module too, without the path that pytest sets.
 sys.path.append(str(HERE.parent))
 
+from lab import Process
 from support.checkout import INCLUDE, IS_BUILT, LINK, RELEASE, ROOT
 from support.waiting import LIMIT_SECONDS, until
 
@@ -75,64 +73,23 @@ def normal(answer):
     return re.sub(r"^(topology \d+) [0-9a-f]{16}$", r"\1", answer)
 
 
-class Peer:
+class Peer(Process):
     """A running peer. Its `with` block ends the process, which must exit with status 0."""
 
     def __init__(self, language, command=None, **options):
         self.language = language
-        self.killed = self.timed_out = False
-        self.recent = collections.deque(maxlen=6)
-        self.process = subprocess.Popen(
-            command or built(language),
-            stdin=subprocess.PIPE,
-            stdout=subprocess.PIPE,
-            encoding="utf-8",
-            **options,
-        )
-
-    def __enter__(self):
-        return self
+        super().__init__(command or built(language), f"the {language} peer", **options)
 
     def __exit__(self, kind, *_):
-        if kind:
-            self.kill()
-        # A dead peer may have left a part of the last command unread.
-        with contextlib.suppress(BrokenPipeError):
-            self.process.stdin.close()
-        status = self.process.wait(timeout=LIMIT_SECONDS)
-        self.process.stdout.close()
-        assert status == 0 or self.killed, f"the {self.language} peer exits with status {status}"
-
-    def kill(self):
-        self.killed = True
-        self.process.kill()
-        self.process.wait()
-
-    def _time_out(self):
-        self.timed_out = True
-        self.process.kill()
+        try:
+            if not kind and not self.is_killed and (status := self.finish()):
+                self.fail(f"exits with status {status}")
+        finally:
+            self.close()
 
     def ask(self, command):
         """Sends a command and returns the answer."""
-        timer = threading.Timer(LIMIT_SECONDS, self._time_out)
-        timer.start()
-        try:
-            self.process.stdin.write(command + "\n")
-            self.process.stdin.flush()
-            answer = self.process.stdout.readline()
-        except BrokenPipeError:
-            answer = ""
-        finally:
-            timer.cancel()
-        if not answer.endswith("\n"):
-            why = f"has ended with status {self.process.wait()}"
-            if self.timed_out:
-                why = f"does not answer within {LIMIT_SECONDS} s"
-            self.fail(f"{why}: {command[:200]}")
-        exchange = f"    {command[:200]} -> {answer[:200].strip()}"
-        if exchange not in self.recent:
-            self.recent.append(exchange)
-        return answer[:-1]
+        return self.request(command)
 
     def expect(self, command, expected="ok", once=False):
         """Sends a command until the answer is the expected one. "ok" and errors are final."""
@@ -141,11 +98,6 @@ class Peer:
             if once or re.match(r"ok$|error ", answer) or time.monotonic() > deadline:
                 self.fail(f"answers {answer[:99]!r}, not {expected[:99]!r}: {command[:99]}")
             time.sleep(0.01)
-
-    def fail(self, why):
-        raise AssertionError(
-            "\n".join([f"the {self.language} peer {why}", "  its last answers:", *self.recent])
-        )
 
 
 class Term:

@@ -2,7 +2,6 @@
 
 import contextlib
 import random
-import signal
 import time
 from concurrent.futures import ThreadPoolExecutor
 
@@ -196,9 +195,9 @@ def test_shared_value_stays(cluster):
 @pytest.mark.parametrize("language", LANGUAGES)
 def test_stopped(cluster, dead, language):
     before = list(dead)
-    cluster.peers[language].process.send_signal(signal.SIGSTOP)
+    cluster.peers[language].pause()
     time.sleep(STOP_SECONDS)
-    cluster.peers[language].process.send_signal(signal.SIGCONT)
+    cluster.peers[language].resume()
     cluster.exchange("stopped", f"text {escape(language)}")
     assert dead == before
 

@@ -4,7 +4,6 @@ import base64
 import contextlib
 import hashlib
 import os
-import signal
 import socket
 import struct
 import subprocess
@@ -131,9 +130,9 @@ def test_no_number_is_sealed_twice_by_stopped_or_restarted_process():
                 with Peer("Python") as second:
                     second.expect(f"open b id=b {common} {seeds}")
                     second.expect("wait_members b 2")
-                    second.process.send_signal(signal.SIGSTOP)
+                    second.pause()
                     time.sleep(STOP_SECONDS)
-                    second.process.send_signal(signal.SIGCONT)
+                    second.resume()
                     second.expect(f"set b life int {life}")
                     first.expect("get a b life", f"int {life}")
                     second.kill()

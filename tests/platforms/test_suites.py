@@ -84,7 +84,4 @@ def test_scenario_with_host_members(language: str) -> None:
     options = {"env": environment(), "stderr": subprocess.STDOUT}
     python = [sys.executable, "-X", "utf8", PEERS / "peer.py"]
     with Peer(language, COMMANDS[language](), **options) as guest, Peer("host", python) as host:
-        for peer in (guest, host):
-            # The protocol ends its lines with LF on Windows too.
-            peer.process.stdin.reconfigure(newline="\n")
         play(guest, host)
