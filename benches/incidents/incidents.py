@@ -8,7 +8,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from functools import partial
 
-from lab import MESSAGE_BYTES, Lab
+from deployment import MESSAGE_BYTES, Lab
 
 
 @dataclass(frozen=True)

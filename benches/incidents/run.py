@@ -11,9 +11,9 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 from statistics import mean
 
-from history import lost, score
+from scoring import lost, score
 from incidents import INCIDENTS
-from lab import MESSAGE_BYTES, Failure, Lab
+from deployment import MESSAGE_BYTES, Failure, Lab
 from servers import ROOT
 
 TITLES = {"gossip": "Cluster Gossip", "redis": "Redis", "nats": "NATS", "etcd": "etcd"}

@@ -10,7 +10,7 @@ import shlex
 import subprocess
 
 import pytest
-from netns import actors, lab
+from netns import actors, cluster as lab
 from support.checkout import ROOT
 
 # Scenarios at the same time. More would starve each other on two cores.

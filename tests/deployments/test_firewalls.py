@@ -9,7 +9,7 @@ from concurrent.futures import ProcessPoolExecutor
 from pathlib import Path
 
 import pytest
-from netns import lab
+from netns import cluster as lab
 from support.namespaces import isolate
 from support.waiting import LIMIT_SECONDS
 

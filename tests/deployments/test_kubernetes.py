@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
-from netns import lab
+from netns import cluster as lab
 from netns.containers import site
 from netns.control_plane import TTL_SECONDS, ControlPlane
 from netns.worker_nodes import SYNC_SECONDS, Pod, WorkerNodes

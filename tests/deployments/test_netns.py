@@ -10,7 +10,7 @@ from netns import (
     addresses,
     data,
     joining,
-    lab,
+    cluster as lab,
     meshes,
     naming,
     nearby,

@@ -7,7 +7,7 @@ from pathlib import Path
 
 sys.path.append(str(Path(__file__).resolve().parents[2] / "benches/incidents"))
 
-from history import History, score
+from scoring import History, score
 
 
 def history(events: str) -> History:

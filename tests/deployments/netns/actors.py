@@ -15,7 +15,7 @@ import select
 import subprocess
 import time
 
-from netns.lab import ANSWER_SECONDS, PORT, Lab
+from netns.cluster import ANSWER_SECONDS, PORT, Lab
 from support.waiting import until
 
 ACTORS = 30

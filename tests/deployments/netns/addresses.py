@@ -1,7 +1,7 @@
 """Scenarios about addresses (README.md): which one a node advertises, and wrong settings."""
 
 from support.waiting import until
-from netns.lab import PORT, Lab
+from netns.cluster import PORT, Lab
 from netns.scenarios import at_most, nobody, words
 
 # Time to observe that nobody is suspected.

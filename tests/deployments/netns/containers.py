@@ -19,7 +19,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 
-from netns.lab import ANSWER_SECONDS, BUILD, Lab
+from netns.cluster import ANSWER_SECONDS, BUILD, Lab
 from netns.manifests import DEPLOY, Program
 from support.checkout import BINDING
 from support.namespaces import Namespace

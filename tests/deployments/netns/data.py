@@ -6,7 +6,7 @@ import threading
 import time
 
 from support.waiting import until
-from netns.lab import PORT, Lab
+from netns.cluster import PORT, Lab
 from netns.scenarios import nobody, words
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import base64
 import time
 
-from netns.lab import PORT, Lab, Peer
+from netns.cluster import PORT, Lab, Peer
 from netns.scenarios import at_most
 from support.waiting import until
 

@@ -9,7 +9,7 @@ from collections.abc import Callable
 from functools import partial
 
 from netns import sidecar
-from netns.lab import PORT, Lab, Peer
+from netns.cluster import PORT, Lab, Peer
 from netns.scenarios import at_most, nobody, span, words
 from support.waiting import until
 

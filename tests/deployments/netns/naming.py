@@ -7,7 +7,7 @@ import subprocess
 import time
 
 from netns.addresses import add_network, advertised
-from netns.lab import ANSWER_SECONDS, BUILD, PEER, PORT, Lab
+from netns.cluster import ANSWER_SECONDS, BUILD, PEER, PORT, Lab
 from support.waiting import until
 
 SERVER = "10.0.0.254"

@@ -7,7 +7,7 @@ import tempfile
 import time
 
 from netns.addresses import add_network, advertised
-from netns.lab import PORT, Lab, Peer
+from netns.cluster import PORT, Lab, Peer
 from support.waiting import until
 
 LAN_PORT = 4710

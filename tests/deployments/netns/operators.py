@@ -4,7 +4,7 @@ import json
 import subprocess
 from functools import partial
 
-from netns.lab import BUILD, PORT, Lab
+from netns.cluster import BUILD, PORT, Lab
 from support.checkout import ROOT
 from support.waiting import until
 

@@ -8,7 +8,7 @@ from pathlib import Path
 
 from netns.containers import Container, Site, own, site
 from netns.kubelet import Kubernetes, kubernetes
-from netns.lab import Lab
+from netns.cluster import Lab
 from netns.manifests import Unit, compose_service
 from support.waiting import until
 

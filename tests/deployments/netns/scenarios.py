@@ -3,7 +3,7 @@
 import time
 
 from support.waiting import until
-from netns.lab import PORT, Lab
+from netns.cluster import PORT, Lab
 
 # Time to observe that something does not happen.
 QUIET_SECONDS = 5

@@ -9,7 +9,7 @@ import pathlib
 import subprocess
 import time
 
-from netns.lab import BUILD, PORT, Lab, Peer
+from netns.cluster import BUILD, PORT, Lab, Peer
 from support.waiting import until
 
 SEED = f"10.0.0.1:{PORT}"

@@ -12,7 +12,7 @@ from collections.abc import Callable
 from contextlib import ExitStack
 from pathlib import Path
 
-from history import History
+from scoring import History
 from servers import ROOT, SERVERS, WORKER
 
 sys.path.append(str(ROOT / "tests"))
