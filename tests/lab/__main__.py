@@ -8,7 +8,7 @@ with the JSON of the result. The network and all its processes end with the inpu
 import json
 import sys
 
-from . import LabError, Network, require
+from . import Network, UnavailableError, require
 
 
 def main(count: int) -> None:
@@ -29,5 +29,5 @@ if __name__ == "__main__":
         sys.exit(__doc__)
     try:
         main(int(sys.argv[1]))
-    except LabError as error:
-        sys.exit(str(error))
+    except UnavailableError as error:
+        sys.exit(f"unavailable: {error}")

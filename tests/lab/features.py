@@ -10,6 +10,7 @@ from .namespace import Namespace
 # A shell command for each feature, which succeeds in a new namespace if the feature is available.
 PROBES = {
     "bridge": "ip link add lan type bridge && ip link add eth0 type veth peer name p1",
+    "bwrap": "bwrap --version",
     "dnsmasq": "dnsmasq --version",
     "nft": "nft 'table netdev t { chain c { type filter hook ingress device lo priority 0; }; }'",
     # A user namespace has only one user, so it cannot run a program as another user.

@@ -9,6 +9,8 @@ from collections.abc import Collection, Sequence
 from pathlib import Path
 from typing import Any
 
+from support.waiting import LIMIT_SECONDS
+
 from .features import require
 from .namespace import Namespace
 from .process import Process
@@ -142,7 +144,8 @@ class Network(contextlib.ExitStack):
         for process in processes:
             process.send_signal(number)
         for process in processes:
-            process.finish()
+            process.wait(LIMIT_SECONDS)
+            process.close()
 
     def power_off(self, host: int) -> None:
         """Kills all processes of a host. The other hosts get no leave message and no TCP reset."""
