@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import collections
-import contextlib
 import json
 import os
 import random
@@ -11,7 +10,7 @@ from pathlib import Path
 
 import pytest
 from history import checks, schedule
-from support.namespaces import UnavailableError
+from lab import Network
 
 REPEATED = os.environ.get("HISTORY_SEED")
 LONG_ROUNDS = 5
@@ -21,12 +20,8 @@ def play(folder: Path, is_long: bool) -> None:
     seed = int(REPEATED) if REPEATED else random.randrange(1 << 32)
     name = "long_round" if is_long else "short_round"
     print(f"HISTORY_SEED={seed} build/venv/bin/pytest tests/conformance/test_history.py -k {name}")
-    with contextlib.ExitStack() as stack:
-        try:
-            cluster = schedule.Round(stack, seed, folder)
-        except UnavailableError as error:
-            pytest.skip(f"no network namespaces: {error}")
-        history = cluster.play(is_long)
+    with Network(schedule.OBSERVER_HOSTS[-1]) as network:
+        history = schedule.Round(network, seed, folder).play(is_long)
     file = folder / "history.jsonl"
     file.write_text("".join(json.dumps(record) + "\n" for record in history))
     counts = collections.Counter(record["kind"] for record in history)

@@ -12,13 +12,13 @@ import os
 import shlex
 import signal
 import subprocess
-import threading
 
 import pytest
 
 from driver import BUILD
+from lab import Process
 from support.checkout import IS_BUILT, ROOT
-from support.waiting import LIMIT_SECONDS, until
+from support.waiting import until
 from situations import LANGUAGES, cells, expected
 from cluster_gossip import Kind, Node
 
@@ -85,19 +85,11 @@ def play(witness, language, situation):
     assert isinstance(command, list), f"the {language} program does not build:\n{command}"
     member = f"{situation.name}-{next(NUMBERS)}"
     settings = f"cluster=situations\nid={member}\nbind=127.0.0.1:0\nseeds={witness.seed}\n"
-    with subprocess.Popen(
-        [*command, situation.name, settings],
-        stdin=subprocess.DEVNULL,
-        stdout=subprocess.PIPE,
-        stderr=subprocess.PIPE,
-    ) as process:
-        # Ends a program that hangs. Its status is then -9.
-        timer = threading.Timer(LIMIT_SECONDS, process.kill)
-        timer.start()
-        if situation.signal and process.stdout.readline() == b"ready\n":
+    with Process([*command, situation.name, settings], member, stdin=subprocess.DEVNULL) as process:
+        if situation.signal and process.read_line() == "ready":
             process.send_signal(signal.Signals[situation.signal])
-        errors = process.communicate()[1].decode(errors="replace")
-        timer.cancel()
+        process.finish()
+        errors = process.log()
     status, departure = expected(language, situation)
     assert process.returncode == status, errors
     assert not errors or situation.name in ("uncaught", "sigint", "failing-callback"), errors

@@ -13,12 +13,13 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
+from lab import Network
 from support.waiting import LIMIT_SECONDS
 
 from . import checks
-from .network import Network, address
-from .process import Process
+from .process import LifeProcess
 
+PORT = 4711
 MEMBERS = 4
 # One host is spare, for a visitor or for a member that moves.
 MEMBER_HOSTS = range(1, MEMBERS + 2)
@@ -28,7 +29,6 @@ OBSERVER_HOSTS = range(MEMBERS + 2, MEMBERS + 4)
 SETTINGS = {
     "cluster": "history",
     "profile": "local",
-    "seeds": [address(host) for host in MEMBER_HOSTS],
     "suspicion_silent": "1s",
     "suspicion_stalled": "1s",
     "dead_probe_interval": "200ms",
@@ -48,13 +48,12 @@ class StuckError(Exception):
 
 
 class Round:
-    def __init__(self, stack: contextlib.ExitStack, seed: int, folder: Path) -> None:
-        self.stack, self.folder = stack, folder
+    def __init__(self, network: Network, seed: int, folder: Path) -> None:
+        self.network, self.folder = network, folder
         self.random = random.Random(seed)
-        self.network = Network(stack, OBSERVER_HOSTS[-1])
-        self.all: list[Process] = []
-        self.members: list[Process] = []
-        self.observers: list[Process] = []
+        self.all: list[LifeProcess] = []
+        self.members: list[LifeProcess] = []
+        self.observers: list[LifeProcess] = []
         self.notes: list[checks.Record] = []
         self.ids = (f"m{number}" for number in itertools.count(1))
         # Ids of the members, also of one that a fault has ended for a while.
@@ -89,14 +88,12 @@ class Round:
 
     # ---- processes
 
-    def start(self, host: int) -> Process:
-        process = Process(self.network.within(host), len(self.all) + 1, self.folder)
-        self.stack.callback(process.kill)
-        process.host = host
+    def start(self, host: int) -> LifeProcess:
+        process = LifeProcess(self.network, host, len(self.all) + 1, self.folder)
         self.all.append(process)
         return process
 
-    def open(self, process: Process, name: str, former: Process | None = None) -> None:
+    def open(self, process: LifeProcess, name: str, former: LifeProcess | None = None) -> None:
         """Opens the node. It follows the journals from where the `former` life has stopped."""
         after = {
             record["member"]: record
@@ -104,23 +101,24 @@ class Round:
             if record["kind"] == "followed"
         }
         is_observer = process.host in OBSERVER_HOSTS
-        own = {"id": name, "bind": address(process.host), "observer": is_observer}
+        bind, *seeds = (f"{self.network.address(n)}:{PORT}" for n in (process.host, *MEMBER_HOSTS))
+        own = {"id": name, "bind": bind, "seeds": seeds, "observer": is_observer}
         process.id = name
         process.ask("open", {**SETTINGS, **own}, after)
         (self.observers if is_observer else self.members).append(process)
 
-    def successor(self, host: int) -> Process:
+    def successor(self, host: int) -> LifeProcess:
         """A process that is ready to open its node at once."""
         process = self.start(host)
         process.ask("ready")
         return process
 
-    def kill(self, process: Process) -> None:
+    def kill(self, process: LifeProcess) -> None:
         process.kill()
         (self.observers if process in self.observers else self.members).remove(process)
         self.note("ended", life=process.number, id=process.id)
 
-    def running(self) -> list[Process]:
+    def running(self) -> list[LifeProcess]:
         return [process for process in self.members if not process.is_paused]
 
     def spare_host(self) -> int:
@@ -144,7 +142,7 @@ class Round:
                 self.compare(self.random.choice(self.running() + self.observers))
             time.sleep(self.random.uniform(0, 0.1))
 
-    def write(self, process: Process) -> None:
+    def write(self, process: LifeProcess) -> None:
         choice = self.random.choice
         for _ in range(self.random.randint(1, 4)):
             key = f"table:{self.random.randrange(3)}"
@@ -154,14 +152,14 @@ class Round:
                 process.ask("set", key, choice(SIZES), choice([None, None, None, 0.1]))
         process.ask("append", choice([1, 1, 3, 12]), self.random.random() < 0.1)
 
-    def vote(self, but: Process | None = None) -> int:
+    def vote(self, but: LifeProcess | None = None) -> int:
         value = next(self.votes)
         for process in self.running():
             if process is not but:
                 process.ask("vote", value)
         return value
 
-    def prove(self, owner: Process, what: str, seconds: float = 0.15) -> bool:
+    def prove(self, owner: LifeProcess, what: str, seconds: float = 0.15) -> bool:
         """Leaves the owner paused, so that it cannot make a false proof true before the reads."""
         others = [process for process in self.running() if process is not owner]
         named = [self.random.choice(sorted(self.names - {owner.id}))]
@@ -173,7 +171,7 @@ class Round:
             self.note("held", proof=proof, reads=reads)
         return bool(proof)
 
-    def compare(self, process: Process) -> None:
+    def compare(self, process: LifeProcess) -> None:
         if not process.ask("compare", LIMIT_SECONDS):
             raise StuckError
 
@@ -252,9 +250,9 @@ class Round:
     def partition(self) -> Iterator[None]:
         side = self.random.sample(self.members, self.random.randint(1, 2))
         side += self.random.sample(self.observers, 1)
-        self.network.cut([process.host for process in side])
+        self.network.partition([process.host for process in side])
         yield
-        self.network.cut([])
+        self.network.heal()
 
     def restart_observer(self) -> Iterator[None]:
         victim = self.random.choice(self.observers)
