@@ -10,7 +10,9 @@ import shlex
 import subprocess
 
 import pytest
-from netns import actors, cluster as lab
+from lab import UnavailableError, require
+from netns import actors
+from netns.cluster import BUILD
 from support.checkout import ROOT
 
 # Scenarios at the same time. More would starve each other on two cores.
@@ -20,7 +22,7 @@ PARALLEL = 4
 def member_program():
     if command := os.environ.get("ACTORS_MEMBER"):
         return shlex.split(command)
-    program = lab.BUILD / "actors_member"
+    program = BUILD / "actors_member"
     build = ["build", "-C", "bindings/go/protoactor", "-o", program, "./internal/member"]
     subprocess.run([ROOT / "bindings/go/repo-go", *build], cwd=ROOT, check=True)
     return [str(program)]
@@ -29,9 +31,11 @@ def member_program():
 @pytest.fixture(scope="module")
 def acted(request):
     """The selected scenarios, as futures."""
-    if reason := lab.why_not(needs_dns=False):
-        assert "ACTORS_MEMBER" not in os.environ, reason
-        pytest.skip(reason)
+    try:
+        require("bridge", "nft")
+    except UnavailableError as error:
+        assert "ACTORS_MEMBER" not in os.environ, error
+        raise
     program = member_program()
     selected = [
         item.callspec.params["scenario"]

@@ -3,17 +3,16 @@
 from __future__ import annotations
 
 import multiprocessing
-import subprocess
 import threading
 from concurrent.futures import ProcessPoolExecutor
 from pathlib import Path
 
 import pytest
-from netns import cluster as lab
-from support.namespaces import isolate
+import support.checkout  # noqa: F401
+from lab import isolate, require
 from support.waiting import LIMIT_SECONDS
 
-# netns.lab puts the binding on the path.
+# support.checkout puts the binding on the path.
 # isort: split
 from cluster_gossip import Lead, Node
 
@@ -47,13 +46,13 @@ class Candidate:
 
 
 def partition_and_crash(host: str, registry: Path) -> None:
-    isolate()
+    namespace = isolate()
     leader = Candidate(f"{host}:4711", registry)
     assert leader.has_led.wait(LIMIT_SECONDS)
     follower = Candidate(f"{host}:4712", registry)
     assert not follower.has_led.wait(WATCH_SECONDS / 4)
 
-    subprocess.run(["nft", "-f", "-"], input=REJECT, text=True, check=True)
+    namespace.nft(REJECT)
     newcomer = Candidate(f"{host}:4713", registry)
     assert not newcomer.has_led.wait(WATCH_SECONDS), "the newcomer has started a second election"
     assert not follower.has_led.is_set(), "the follower has replaced a running leader"
@@ -61,14 +60,13 @@ def partition_and_crash(host: str, registry: Path) -> None:
     # A port that is really closed still shows that its member is gone.
     leader.node.kill()
     newcomer.node.kill()
-    subprocess.run(["nft", "delete table inet firewall"], check=True)
+    namespace.nft("delete table inet firewall")
     assert follower.has_led.wait(LIMIT_SECONDS)
     follower.node.kill()
 
 
 @pytest.mark.parametrize("host", ["127.0.0.1", "[::1]"])
 def test_rejected_connection_is_not_taken_for_a_closed_port(host: str, tmp_path: Path) -> None:
-    if reason := lab.why_not(needs_dns=False):
-        pytest.skip(reason)
+    require("nft")
     with ProcessPoolExecutor(1, multiprocessing.get_context("fork")) as process:
         process.submit(partition_and_crash, host, tmp_path / "registry").result()

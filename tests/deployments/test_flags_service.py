@@ -23,6 +23,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
+from lab import Process
 from support.checkout import ROOT
 from support.ports import free_ports
 from support.waiting import LIMIT_SECONDS, until
@@ -77,11 +78,13 @@ class Replica:
         with socket.create_server(("127.0.0.1", 0)) as listener:
             self.address = listener.getsockname()
             command = [PROGRAMS / "uvicorn", *OPTIONS.split(), "--app-dir", EXAMPLE]
-            self.process = subprocess.Popen(
+            self.process = Process(
                 [*command, f"--workers={service.workers}", f"--fd={listener.fileno()}", "app:app"],
                 cwd=folder,
                 env=environment,
                 pass_fds=[listener.fileno()],
+                stdout=None,
+                stderr=None,
                 start_new_session=True,
             )
         self.count = service.workers
@@ -114,9 +117,7 @@ class Replica:
             client.close()
 
     def kill(self) -> None:
-        if self.process.returncode is None:
-            os.killpg(self.process.pid, signal.SIGKILL)
-            self.process.wait()
+        self.process.close()
         for client in self.workers.values():
             client.close()
 

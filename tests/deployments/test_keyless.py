@@ -20,10 +20,10 @@ from contextlib import ExitStack, closing
 from pathlib import Path
 
 import pytest
+from lab import Process, isolate
 from netns.manifests import DEPLOY, Unit, Workload, compose_service
 from support.checkout import ROOT
 from support.cli import CLI, run, subcommands
-from support.namespaces import isolate
 from support.waiting import LIMIT_SECONDS, until
 
 # support.checkout puts the binding on the path.
@@ -67,7 +67,7 @@ def stack() -> Iterator[ExitStack]:
         yield opened
 
 
-def start(stack: ExitStack, *arguments: str, **variables: str) -> subprocess.Popen[bytes]:
+def start(stack: ExitStack, *arguments: str, **variables: str) -> Process:
     """Starts a command on a terminal, which `top` needs."""
     terminal = os.openpty()
     for descriptor in terminal:
@@ -75,10 +75,8 @@ def start(stack: ExitStack, *arguments: str, **variables: str) -> subprocess.Pop
     environment = {**os.environ, **variables}
     # Nobody reads the terminal, so a long output would keep a command from exiting.
     output = terminal[1] if "top" in arguments else subprocess.DEVNULL
-    process = subprocess.Popen([CLI, *arguments], env=environment, stdin=terminal[1], stdout=output)
-    stack.enter_context(process)
-    stack.callback(process.kill)
-    return process
+    streams = {"stdin": terminal[1], "stdout": output, "stderr": None}
+    return stack.enter_context(Process([CLI, *arguments], env=environment, **streams))
 
 
 def keyless_client(stack: ExitStack, address: str, cluster: str = "shop") -> Node:
@@ -164,18 +162,18 @@ COMPILED = [
 ]
 
 
-def shell(stack: ExitStack, folder: Path, script: str) -> subprocess.Popen[bytes]:
+def shell(stack: ExitStack, folder: Path, script: str) -> Process:
     """Runs a script for which the recipes' host names resolve to this namespace."""
     (folder / "hosts").write_text(f"127.0.0.1 localhost {HOSTS}\n")
     path = os.pathsep.join([str(Path(CLI).parent), os.environ["PATH"]])
-    process = subprocess.Popen(
+    process = Process(
         ["unshare", "--mount", "sh", "-ec", f"mount --bind hosts /etc/hosts\n{script}"],
         cwd=folder,
         env={**os.environ, "PATH": path, "SECRET_KEY": SECRET, "HOSTNAME": "web1"},
+        stdin=subprocess.DEVNULL,
+        stdout=None,
     )
-    stack.enter_context(process)
-    stack.callback(process.kill)
-    return process
+    return stack.enter_context(process)
 
 
 def deployment_script(name: str, folder: Path) -> str:

@@ -11,7 +11,6 @@ from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
-from netns import cluster as lab
 from netns.containers import site
 from netns.control_plane import TTL_SECONDS, ControlPlane
 from netns.worker_nodes import SYNC_SECONDS, Pod, WorkerNodes
@@ -42,8 +41,6 @@ LOSSES = {
 
 @pytest.fixture(scope="module")
 def cluster() -> Iterator[WorkerNodes]:
-    if reason := lab.why_not(needs_dns=False):
-        pytest.skip(reason)
     with site("kubernetes", ADDRESSES) as made:
         nodes = WorkerNodes(ControlPlane(made))
         keys = made.file("shop-keys", cluster_gossip.new_key())

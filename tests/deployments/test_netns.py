@@ -5,12 +5,12 @@ import subprocess
 
 import pytest
 
+from lab import require
 from support.checkout import IS_BUILT, ROOT
 from netns import (
     addresses,
     data,
     joining,
-    cluster as lab,
     meshes,
     naming,
     nearby,
@@ -26,11 +26,10 @@ DEPLOYMENTS = joining.ALL + naming.ALL + nearby.ALL + meshes.ALL + sealing.ALL +
 @pytest.fixture(scope="module")
 def played(request):
     """The selected scenarios, as futures. Those of a group run at the same time."""
-    if reason := lab.why_not():
-        pytest.skip(reason)
+    require("bridge", "nft", "dnsmasq")
     if not IS_BUILT:
         subprocess.run(
-            ["cargo", "build", "--release", "--locked", "--quiet", "--example", "netns_peer"],
+            ["cargo", "build", "--locked", "--quiet", "--example", "netns_peer"],
             cwd=ROOT,
             check=True,
         )

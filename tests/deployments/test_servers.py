@@ -19,6 +19,7 @@ from pathlib import Path
 from typing import BinaryIO
 
 import pytest
+from lab import Process
 from support.checkout import BINDING, ROOT
 from support.ports import free_ports
 from support.waiting import LIMIT_SECONDS, until
@@ -65,10 +66,7 @@ class Cluster:
         self.recipes = folder / "recipes"
         shutil.copytree(RECIPES, self.recipes, ignore=shutil.ignore_patterns("*.db*"))
 
-    @contextlib.contextmanager
-    def running(
-        self, command: str, output: BinaryIO | None = None, **settings: str
-    ) -> Iterator[subprocess.Popen[bytes]]:
+    def running(self, command: str, output: BinaryIO | None = None, **settings: str) -> Process:
         # The workers skip those ports of the range that are in use.
         first = min(int(self.node.address.rpartition(":")[2]), 65000)
         settings = {
@@ -83,20 +81,16 @@ class Cluster:
         variables.update(HOME=str(self.folder), XDG_RUNTIME_DIR=str(self.folder))
         variables.update(PYTHONPATH=f"{BINDING}:{HERE}")
         name, *arguments = command.format(fd=self.listener.fileno()).split()
-        with subprocess.Popen(
+        return Process(
             [PROGRAMS / name, *arguments],
             cwd=self.recipes,
+            stdin=subprocess.DEVNULL,
             stdout=output,
             stderr=output,
             env={**os.environ, **variables, "PYTHONDONTWRITEBYTECODE": "1"},
             pass_fds=[self.listener.fileno()],
             start_new_session=True,
-        ) as program:
-            try:
-                yield program
-            finally:
-                with contextlib.suppress(ProcessLookupError):
-                    os.killpg(program.pid, signal.SIGKILL)
+        )
 
     def workers(self) -> set[str]:
         return {member.id for member in self.node.members()} - {self.node.id}

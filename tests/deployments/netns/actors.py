@@ -11,11 +11,9 @@ import collections
 import itertools
 import json
 import os
-import select
-import subprocess
 import time
 
-from netns.cluster import ANSWER_SECONDS, PORT, Lab
+from netns.cluster import PORT, Lab
 from support.waiting import until
 
 ACTORS = 30
@@ -31,23 +29,13 @@ class Process:
         lab = cluster.lab
         self.host, self.role = host, role
         words = [f"{name}={value}" for name, value in settings.items()]
-        self.process = subprocess.Popen(
-            [*lab.within(host), *cluster.program, role, lab.address(host), *words],
-            stdin=subprocess.PIPE,
-            stdout=subprocess.PIPE,
-            stderr=lab.errors,
-            text=True,
-        )
-        lab.others.append(self.process)
+        command = [*cluster.program, role, lab.address(host), *words]
+        self.process = lab.start(host, command, stderr=lab.errors)
         self.id = self.state()["id"]
-        lab.say(f"--- the {role} {self.id} is started on host {host}")
+        lab.say(f"the {role} {self.id} is started on host {host}")
 
     def ask(self, line):
-        print(line, file=self.process.stdin, flush=True)
-        is_ready = select.select([self.process.stdout], [], [], ANSWER_SECONDS)[0]
-        answer = is_ready and self.process.stdout.readline()
-        assert answer, f"host {self.host} does not answer, and has status {self.process.poll()}"
-        return json.loads(answer)
+        return json.loads(self.process.request(line))
 
     def state(self):
         return self.ask("state")
@@ -76,22 +64,9 @@ class Cluster:
         return self.alive[-1]
 
     def kill(self, victim):
-        self.lab.say(f"--- the process on host {victim.host} is killed")
+        self.lab.say(f"the process on host {victim.host} is killed")
         victim.process.kill()
-        victim.process.wait()
         self.alive.remove(victim)
-
-    def cut(self, hosts, inward=True, outward=True):
-        """Drops the packets between these hosts and the others."""
-        others = [host for host in self.lab.hosts if host not in hosts]
-        for senders, receivers, is_cut in ((hosts, others, outward), (others, hosts, inward)):
-            addresses = ", ".join(map(self.lab.address, receivers))
-            for host in senders if is_cut else []:
-                self.lab.block_from(host, f"ip daddr {{ {addresses} }}")
-
-    def heal(self):
-        for host in self.lab.hosts:
-            self.lab.unblock(host)
 
     def list_each_other(self, side):
         """Waits until these processes list exactly the members among them."""
@@ -136,17 +111,17 @@ class Cluster:
             assert state["reason"], f"host {process.host} has no reason"
             running = {each.id for each in stays if each.role == "member"}
             assert running <= set(state["members"]), f"host {process.host} has dropped one"
-            self.lab.say(f"--- host {process.host} has stopped: {state['reason']}")
+            self.lab.say(f"host {process.host} has stopped: {state['reason']}")
         self.lab.figure(f"the smaller side is dropped after {time.monotonic() - since:.1f} s")
         self.serves(stays)
 
     def recovers(self, stays):
         """Heals the network, and starts a newcomer on the last host. It must harm nobody."""
-        self.heal()
+        self.lab.heal()
         self.serves([*stays, self.start(self.lab.hosts[-1])])
 
 
-def partition(name, program, size, cut_off, **directions):
+def partition(name, program, size, cut_off, *, inward=True, outward=True):
     with Lab(name, size + 1) as lab:
         # At exactly half, the half with the oldest member stays. So those to be cut off come later.
         cluster = Cluster(lab, program, size - cut_off)
@@ -154,7 +129,11 @@ def partition(name, program, size, cut_off, **directions):
         members = cluster.members + later
         cluster.serves(members)
         stays, stops = members[:-cut_off], members[-cut_off:]
-        cluster.cut([member.host for member in stops], **directions)
+        hosts = [member.host for member in stops]
+        if outward:
+            lab.block(hosts, lab.others(hosts))
+        if inward:
+            lab.block(lab.others(hosts), hosts)
         cluster.splits(stays, stops)
         cluster.recovers(stays)
         return lab
@@ -183,10 +162,10 @@ def mute_member(program):
 def short_cut(program):
     with Lab("actors_short", 4) as lab:
         cluster = Cluster(lab, program, 3, roster_timeout="20s")
-        cluster.cut([3])
+        lab.cut([3])
         # Long enough for the nodes to hold each other dead.
         time.sleep(8)
-        cluster.heal()
+        lab.heal()
         # No timer of the cut may end a member later.
         time.sleep(25)
         cluster.recovers(cluster.members)
@@ -199,7 +178,7 @@ def clients_on_both_sides(program):
         stays = [*cluster.members[:2], cluster.start(4, "client")]
         stops = [cluster.members[2], cluster.start(5, "client")]
         cluster.serves(stays + stops)
-        cluster.cut([3, 5])
+        lab.cut([3, 5])
         cluster.splits(stays, stops)
         # The client of the smaller side follows the larger one after the healing.
         cluster.recovers([*stays, stops[1]])
@@ -211,11 +190,11 @@ def client_alone(program):
         cluster = Cluster(lab, program, 3)
         client = cluster.start(4, "client")
         cluster.serves([*cluster.members, client])
-        cluster.cut([4])
+        lab.cut([4])
         time.sleep(3 * TIMEOUT_SECONDS)
         listed = set(client.state()["members"])
         assert listed == {member.id for member in cluster.members}, "the client dropped a member"
-        cluster.heal()
+        lab.heal()
         cluster.serves([*cluster.members, client])
         cluster.recovers([*cluster.members, client])
         return lab
@@ -224,7 +203,7 @@ def client_alone(program):
 def newcomers_on_both_sides(program):
     with Lab("actors_newcomers", 6) as lab:
         cluster = Cluster(lab, program, 3)
-        cluster.cut([3, 5])
+        lab.cut([3, 5])
         admitted = cluster.start(4)
         refused = cluster.start(5, roster_join_timeout=f"{2 * TIMEOUT_SECONDS}s")
         until("the start on the smaller side fails", lambda: refused.state()["reason"], 90)
@@ -238,14 +217,14 @@ def seed_restarts_during_cut(program):
     with Lab("actors_founder", 4) as lab:
         cluster = Cluster(lab, program, 3)
         *stays, stops = cluster.members
-        cluster.cut([3])
+        lab.cut([3])
         cluster.splits(stays, [stops])
         # As a supervisor does. The seed reaches no other, so it founds a cluster of its own.
         cluster.kill(stops)
         founder = cluster.start(3)
         cluster.list_each_other([founder])
         until("the founder serves", lambda: all(founder.visit()), 90)
-        cluster.heal()
+        lab.heal()
         cluster.serves([*stays, founder])
         cluster.recovers([*stays, founder])
         return lab
@@ -257,13 +236,13 @@ def client_meets_second_roster(program):
         *stays, stops = cluster.members
         client = cluster.start(4, "client")
         cluster.serves([*cluster.members, client])
-        cluster.cut([3, 4])
+        lab.cut([3, 4])
         cluster.splits(stays, [stops])
         cluster.kill(stops)
         founder = cluster.start(3)
         until("the client is excluded", lambda: client.state()["reason"], 90)
         assert {each.id for each in stays} <= set(client.state()["members"])
-        cluster.heal()
+        lab.heal()
         cluster.serves([*stays, founder])
         return lab
 
@@ -271,7 +250,7 @@ def client_meets_second_roster(program):
 def local_rule(program):
     with Lab("actors_local", 3) as lab:
         cluster = Cluster(lab, program, 3, roster_rule="local")
-        cluster.cut([3])
+        lab.cut([3])
         cluster.list_each_other(cluster.members[:2])
         cluster.list_each_other(cluster.members[2:])
         until("the smaller side serves", lambda: all(cluster.members[2].visit()), 90)

@@ -80,7 +80,7 @@ def versions():
             )
         with lab.step("all know each other, and read what each has written"):
             lab.figure(
-                f"IPv4, IPv6 and both: whole {words(lab.whole() - lab.start)} after the start"
+                f"IPv4, IPv6 and both: whole {words(lab.whole() - lab.began)} after the start"
             )
             lab.exchange(lab.running(), "versions")
         with lab.step("those with one version are warned"):

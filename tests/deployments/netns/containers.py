@@ -19,11 +19,11 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 
-from netns.cluster import ANSWER_SECONDS, BUILD, Lab
+from lab import NameServer, Namespace, require
+from netns.cluster import BUILD, Lab
 from netns.manifests import DEPLOY, Program
 from support.checkout import BINDING
-from support.namespaces import Namespace
-from support.waiting import until
+from support.waiting import LIMIT_SECONDS, until
 
 # The address of the switch. Probes come from there.
 GATEWAY = "10.0.0.254"
@@ -43,8 +43,7 @@ class Site:
         self.lab, self.prober = lab, prober
         self.root = BUILD / lab.name
         shutil.rmtree(self.root, ignore_errors=True)
-        self.records = self.file("records", "")
-        self.name_servers: list[subprocess.Popen[bytes]] = []
+        self.name_servers: list[NameServer] = []
         self.containers: list[Container] = []
 
     def folder(self, name: str) -> Path:
@@ -56,37 +55,22 @@ class Site:
         (self.root / name).write_text(text, encoding="utf-8")
         return own(self.root / name, 0o644)
 
-    def nft(self, host: int, rules: str) -> None:
-        self.lab.namespace(host).run("nft", "-f", "-", text=rules)
-
     def name_server(self, namespace: Namespace, address: str) -> None:
         """Starts a server that has the records of `publish`, and denies all other names."""
-        log = self.file(f"dnsmasq-{len(self.name_servers)}.log", "")
-        options = "--keep-in-foreground --conf-file=/dev/null --no-resolv --no-hosts --local=/#/"
-        options += f" --user=root --pid-file --bind-interfaces --listen-address={address}"
-        files = [f"--addn-hosts={self.records}", f"--log-facility={log}"]
-        server = subprocess.Popen(
-            [*namespace.prefix, "dnsmasq", *options.split(), *files],
-            stdin=subprocess.DEVNULL,
-            stderr=self.lab.errors,
-        )
-        self.lab.others.append(server)
-        self.name_servers.append(server)
-        until("the name server has started", lambda: "started" in log.read_text())
+        stem = self.folder("dns") / str(len(self.name_servers))
+        self.name_servers.append(NameServer(namespace, address, stem, "local=/#/"))
 
     def publish(self, records: list[tuple[int, str]]) -> None:
         """Replaces all records. Each is a host and a name of it."""
-        self.lab.say(f"--- the records are {records}")
-        lines = [f"{self.lab.address(host)} {name}\n" for host, name in records]
-        self.file("records.new", "".join(lines)).replace(self.records)
+        self.lab.say(f"the records are {records}")
         for server in self.name_servers:
-            server.send_signal(signal.SIGHUP)
+            server.publish((self.lab.address(host), name) for host, name in records)
 
     def get(self, host: int, port: int, path: str) -> tuple[int, Any]:
         """The status and the JSON of an answer. The status is 0 if nothing listens."""
 
         def request() -> tuple[int, Any]:
-            connection = http.client.HTTPConnection(self.lab.address(host), port, ANSWER_SECONDS)
+            connection = http.client.HTTPConnection(self.lab.address(host), port, LIMIT_SECONDS)
             with contextlib.closing(connection):
                 try:
                     connection.request("GET", path)
@@ -141,10 +125,10 @@ class Site:
 
 @contextlib.contextmanager
 def site(name: str, hosts: int) -> Iterator[Site]:
-    assert shutil.which("bwrap"), "bubblewrap is missing: run tools/setup.sh test-all"
+    require("root", "bwrap", "nft")
     with contextlib.ExitStack() as stack:
         lab = stack.enter_context(Lab(name, hosts))
-        lab.switch.ip(f"addr add {GATEWAY}/24 dev half0")
+        lab.switch.ip(f"addr add {GATEWAY}/24 dev lan")
         prober = ThreadPoolExecutor(1, initializer=lab.switch.enter)
         made = Site(lab, stack.enter_context(prober))
         try:
@@ -173,9 +157,8 @@ class Container:
         self.files[path] = self.site.file(f"host-{self.host}{path}", text)
 
     def start(self) -> Container:
-        self.site.lab.say(f"--- {self.name} is started on host {self.host}")
-        command = [*self.site.lab.namespace(self.host).prefix, "bwrap"]
-        command += ["--unshare-pid", "--as-pid-1", "--unshare-uts", "--hostname", self.name]
+        self.site.lab.say(f"{self.name} is started on host {self.host}")
+        command = ["bwrap", "--unshare-pid", "--as-pid-1", "--unshare-uts", "--hostname", self.name]
         command += ["--proc", "/proc", "--dev", "/dev"]
         system = {path: Path(path) for path in ("/usr", "/bin", "/lib", "/lib64")}
         for option, mounts in (
@@ -193,14 +176,15 @@ class Container:
         variables = {"PATH": PATH, "CLUSTER_GOSSIP_LIBRARY": "/library.so"}
         for name, value in {**variables, **self.program.environment}.items():
             command += ["--setenv", name, value]
-        with self.log.open("w") as log:
-            self.process = subprocess.Popen(
-                [*command, *self.as_user(), *self.program.command],
-                stdin=subprocess.DEVNULL,
-                stdout=log,
-                stderr=log,
-                pass_fds=[info_end],
-            )
+        self.log.write_text("")
+        self.process = self.site.lab.namespace(self.host).start(
+            [*command, *self.as_user(), *self.program.command],
+            self.name,
+            stdin=subprocess.DEVNULL,
+            stdout=self.log,
+            stderr=self.log,
+            pass_fds=[info_end],
+        )
         os.close(info_end)
         with open(info, encoding="utf-8") as file:
             self.pid = json.loads(file.read() or "{}").get("child-pid")
@@ -215,17 +199,14 @@ class Container:
 
     def succeeds(self, command: list[str]) -> bool:
         """Runs a command inside."""
-        self.check_runs()
+        self.process.check_running()
         inside = [shutil.which("nsenter"), f"--target={self.pid}", "--net", "--mount", "--pid"]
         command = [*inside, *self.as_user(), *command]
         done = subprocess.run(command, env={"PATH": PATH}, capture_output=True, check=False)
         return done.returncode == 0
 
-    def check_runs(self) -> None:
-        assert self.process.poll() is None, f"{self.name} has ended:\n{self.log.read_text()}"
-
     def get(self, path: str, port: int | None = None) -> tuple[int, Any]:
-        self.check_runs()
+        self.process.check_running()
         return self.site.get(self.host, port or self.http_port, path)
 
     def port(self) -> int:
@@ -244,14 +225,14 @@ class Container:
         return re.findall(f"^.*{pattern}.*$", self.log.read_text(), re.MULTILINE)
 
     def terminate(self) -> None:
-        self.site.lab.say(f"--- {self.name} gets SIGTERM")
-        self.check_runs()
+        self.site.lab.say(f"{self.name} gets SIGTERM")
+        self.process.check_running()
         self.is_stopped = True
         os.kill(self.pid, signal.SIGTERM)
 
     def wait(self) -> None:
         # The limit ends a wait for a program that ignores the signal.
-        assert self.process.wait(ANSWER_SECONDS) == 0, self.log.read_text()
+        assert self.process.wait(LIMIT_SECONDS) == 0, self.log.read_text()
 
     def kill(self) -> None:
         self.is_stopped = True

@@ -65,10 +65,8 @@ class ControlPlane:
         }
 
     def start(self, tool: str, *arguments: str) -> None:
-        command = [*self.site.lab.switch.prefix, "env", "-i", str(TOOLS / tool), *arguments]
-        with self.site.file(f"{tool}.log", "").open("w") as log:
-            process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
-        self.site.lab.others.append(process)
+        log = self.site.file(f"{tool}.log", "")
+        self.site.lab.switch.start(["env", "-i", TOOLS / tool, *arguments], stdout=log, stderr=log)
 
     def start_api_server(self) -> None:
         key = self.site.root / "service-accounts.key"

@@ -1,7 +1,5 @@
 """Scenarios about entries, with faults or high load (README.md)."""
 
-import re
-import subprocess
 import threading
 import time
 
@@ -92,15 +90,8 @@ def small_packets():
             lab.agree(peers, entries={**entries(peers, 300), peers[1].id: 301})
         with lab.step("packets of 576 bytes: none was sent in fragments"):
             for host in lab.hosts:
-                counters = subprocess.run(
-                    [*lab.within(host), "cat", "/proc/net/snmp"],
-                    stdout=subprocess.PIPE,
-                    text=True,
-                    check=True,
-                ).stdout
-                names, values = re.findall(r"^Ip: (.*)$", counters, re.M)
-                made = dict(zip(names.split(), values.split()))["FragCreates"]
-                assert made == "0", f"host {host}: {made}"
+                made = lab.namespace(host).counter("Ip", "FragCreates")
+                assert made == 0, f"host {host}: {made}"
         return lab
 
 
@@ -265,7 +256,7 @@ def deleted():
             )
         with lab.step("the cluster is whole: nothing that was deleted is there again"):
             back = time.monotonic()
-            lab.join()
+            lab.heal()
             lab.whole(90)
             lab.agree(peers, entries=entries(peers, 20))
             lab.figure(

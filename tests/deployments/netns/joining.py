@@ -20,14 +20,14 @@ def warnings(peer: Peer) -> list[str]:
 
 def route_through_switch(lab: Lab) -> None:
     """Makes the switch the router to the virtual IP."""
-    lab.switch.ip(f"addr add {GATEWAY}/24 dev half0")
+    lab.switch.ip(f"addr add {GATEWAY}/24 dev lan")
     lab.switch.run(
         "sysctl",
         "-qew",
         "net.ipv4.ip_forward=1",
         "net.bridge.bridge-nf-call-iptables=0",
         "net.ipv4.conf.all.send_redirects=0",
-        "net.ipv4.conf.half0.send_redirects=0",
+        "net.ipv4.conf.lan.send_redirects=0",
     )
     for host in lab.hosts:
         lab.namespace(host).ip(f"route add {VIRTUAL_IP} via {GATEWAY}")
@@ -35,7 +35,7 @@ def route_through_switch(lab: Lab) -> None:
 
 def balance(lab: Lab, backends: dict[int, int], masquerade: bool) -> None:
     """Passes new flows of each host to its backend. The kernel keeps the flows that exist."""
-    lab.say(f"--- the virtual IP leads {backends}")
+    lab.say(f"the virtual IP leads {backends}")
     rules = "\n".join(
         f"ip saddr {lab.address(client)} ip daddr {VIRTUAL_IP} dnat to {lab.address(backend)}"
         for client, backend in backends.items()
@@ -55,7 +55,7 @@ def balance(lab: Lab, backends: dict[int, int], masquerade: bool) -> None:
             }}
         }}
     """
-    lab.switch.run("nft", "-f", "-", text=table)
+    lab.switch.nft(table)
 
 
 def first_roll_out() -> Lab:

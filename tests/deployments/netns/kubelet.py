@@ -63,7 +63,8 @@ class Kubernetes:
         host = next(self.free_hosts)
         self.pods[host] = name
         everybody = f"{self.lab.address(self.lab.hosts[0])}-{self.lab.address(self.lab.hosts[-1])}"
-        self.site.nft(host, POLICY.format(rules="\n".join(self.workload.ingress(everybody))))
+        rules = "\n".join(self.workload.ingress(everybody))
+        self.lab.namespace(host).nft(POLICY.format(rules=rules))
         return host
 
     def create(self, name: str | None = None) -> Container:

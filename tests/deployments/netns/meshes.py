@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import subprocess
 import sys
 import time
 from collections.abc import Callable
@@ -18,30 +17,18 @@ STALLED = "its host accepts connections, but the process does not answer"
 ENDED = "its process has ended, or another one has its address"
 
 
-def nft(lab: Lab, host: int, rules: str) -> None:
-    lab.namespace(host).run("nft", "-f", "-", text=rules + "\n")
-
-
-def add_proxy(lab: Lab, host: int, mode: str, hook: str = "output") -> Callable[[str], None]:
+def add_proxy(lab: Lab, host: int, mode: str, hook: str = "output") -> Callable[[str], str]:
     """Redirects the connections of a host to a proxy there. Returns what changes its mode.
 
     `hook` is "output" for those that the host opens, and "prerouting" for those to it.
     """
-    command = [*lab.within(host), sys.executable, sidecar.__file__]
-    proxy = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
-    lab.others.append(proxy)
-
-    def change(mode: str) -> None:
-        assert proxy.stdin and proxy.stdout
-        print(mode, file=proxy.stdin, flush=True)
-        assert proxy.stdout.readline(), "the proxy has ended"
-
-    change(mode)
+    proxy = lab.start(host, [sys.executable, sidecar.__file__])
+    proxy.request(mode)
     rule = f"tcp dport {PORT} meta mark != {sidecar.MARK} redirect to :{sidecar.PORT}"
-    nft(
-        lab, host, f"table ip mesh {{ chain c {{ type nat hook {hook} priority -100; {rule}; }}; }}"
+    lab.namespace(host).nft(
+        f"table ip mesh {{ chain c {{ type nat hook {hook} priority -100; {rule}; }}; }}"
     )
-    return change
+    return proxy.request
 
 
 def warnings(peers: list[Peer]) -> list[str]:
@@ -103,7 +90,7 @@ def deaths(lab: Lab, peers: list[Peer], lost: set[str], ended: set[str]) -> None
     for peer, fault, reasons in (
         (killed, killed.kill, ended),
         (unplugged, lambda: lab.unplug(unplugged.host), lost),
-        (stopped, stopped.stop, {STALLED}),
+        (stopped, stopped.pause, {STALLED}),
     ):
         with lab.step(f"{peer.id} is dead with one of the reasons {reasons}"):
             since = time.monotonic()
@@ -206,10 +193,8 @@ def icmp_errors(name: str, near: str, far: str, bits: int) -> Lab:
             assert first.ask("metrics")["unreachables"] > before
         with lab.step("the host's own firewall rejects them: the same"):
             rule = f"{'ip6' if is_v6 else 'ip'} daddr {far}4 reject with icmpx admin-prohibited"
-            nft(
-                lab,
-                1,
-                f"table inet t {{ chain c {{ type filter hook output priority 0; {rule}; }}; }}",
+            lab.namespace(1).nft(
+                f"table inet t {{ chain c {{ type filter hook output priority 0; {rule}; }}; }}"
             )
             write(10)
         nobody("dead", peers, [peer.id for peer in peers])

@@ -2,39 +2,24 @@
 
 import base64
 import os
-import pathlib
-import subprocess
 import time
 
 from netns.addresses import add_network, advertised
-from netns.cluster import ANSWER_SECONDS, BUILD, PEER, PORT, Lab
+from netns.cluster import BUILD, PEER, PORT, SERVER, Lab
 from support.waiting import until
 
-SERVER = "10.0.0.254"
 # No host has this address, and `silence` makes packets to it vanish.
 SILENT = "10.0.0.253"
 
 
 def name_server(lab: Lab, resolv: str, *lines: str) -> None:
     """Starts dnsmasq for the domain `test` with these lines, and gives all hosts `resolv`."""
-    config, lab.resolv = BUILD / f"{lab.name}.dnsmasq", BUILD / f"{lab.name}.resolv"
-    # Otherwise dnsmasq closes the connections that arrive at the other half of the switch.
-    own = ["bind-interfaces", f"listen-address={SERVER}", "no-resolv", "no-hosts", "local=/test/"]
-    config.write_text("\n".join([*own, *lines, ""]))
-    lab.resolv.write_text(resolv)
-    lab.switch.ip(f"addr add {SERVER}/24 dev half0")
-    command = [*lab.switch.prefix, "dnsmasq", "--keep-in-foreground", "--pid-file"]
-    command += [f"--conf-file={config}", "--user=root", "--log-facility=-"]
-    lab.others.append(
-        subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=lab.errors, stderr=lab.errors)
-    )
-    errors = pathlib.Path(lab.errors.name)
-    until("the DNS server has started", lambda: "started" in errors.read_text(), ANSWER_SECONDS)
+    lab.name_server("local=/test/", *lines, resolv=resolv)
 
 
 def silence(lab: Lab) -> None:
     """Keeps the hosts from learning that nobody has the address `SILENT`."""
-    for namespace, device in [(lab.switch, "half0")] + [
+    for namespace, device in [(lab.switch, "lan")] + [
         (lab.namespace(host), "eth0") for host in lab.hosts
     ]:
         namespace.ip(f"neigh add {SILENT} lladdr 02:00:00:00:00:99 dev {device}")
@@ -42,16 +27,9 @@ def silence(lab: Lab) -> None:
 
 def refusal(lab: Lab, host: int, *settings: str) -> str:
     """The error of a node that cannot open."""
-    done = subprocess.run(
-        [*lab.within(host), str(PEER), *settings],
-        stdin=subprocess.DEVNULL,
-        capture_output=True,
-        text=True,
-        timeout=ANSWER_SECONDS,
-        check=False,
-    )
-    assert done.returncode != 0, f"a node opens with {settings}"
-    return done.stderr
+    with lab.start(host, [PEER, *settings]) as node:
+        assert node.finish() != 0, f"a node opens with {settings}"
+        return node.log()
 
 
 def dead_name_server() -> Lab:
@@ -111,8 +89,7 @@ def hanging_names() -> Lab:
                 more = peer.usage()["threads"] - first.usage()["threads"]
                 assert abs(more - len(slow)) <= 2, f"{peer.id} has {more} more threads"
                 since = time.monotonic()
-                peer.process.stdin.close()
-                assert peer.process.wait(ANSWER_SECONDS) == 0
+                assert peer.finish() == 0
                 lab.figure(f"{peer.id} ends in {time.monotonic() - since:.2f} s")
         return lab
 

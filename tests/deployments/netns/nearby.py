@@ -43,7 +43,7 @@ def lan_clusters() -> Lab:
             for half in (plain[::2], plain[1::2], sealed[::2], sealed[1::2]):
                 lab.whole(peers=half)
         with lab.step("the halves merge, and the clusters do not"):
-            lab.join()
+            lab.heal()
             for cluster in (plain, sealed):
                 lab.whole(MERGE_SECONDS, cluster)
                 lab.exchange(cluster, "there")

@@ -18,7 +18,7 @@ def problems(lab, host):
     words = [*lab.within(host), *words]
     done = subprocess.run(words, check=False, capture_output=True, text=True, timeout=120)
     assert done.returncode in (0, 5), done.stderr
-    lab.say(f"--- check: {done.stdout}")
+    lab.say(f"check: {done.stdout}")
     return {(each["kind"], each["subject"]) for each in json.loads(done.stdout)["problems"]}
 
 

@@ -6,9 +6,9 @@ import json
 import time
 from pathlib import Path
 
+from netns.cluster import Lab
 from netns.containers import Container, Site, own, site
 from netns.kubelet import Kubernetes, kubernetes
-from netns.cluster import Lab
 from netns.manifests import Unit, compose_service
 from support.waiting import until
 
@@ -175,7 +175,7 @@ def excluded_port() -> Lab:
         for host, names in zip(lab.hosts, (istio, istio, linkerd)):
             inbound, outbound = (annotations[name] for name in names)
             probe = cluster.workload.probe()[0]
-            cluster.site.nft(host, SIDECAR.format(probe=probe, inbound=inbound, outbound=outbound))
+            lab.namespace(host).nft(SIDECAR.format(probe=probe, inbound=inbound, outbound=outbound))
         crashed, *others = start_all(cluster)
         crashed.kill()
         for pod in others:

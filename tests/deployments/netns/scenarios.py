@@ -145,7 +145,7 @@ def partition():
             )
         with lab.step("it heals by itself: members and states of both halves are everywhere"):
             back = time.monotonic()
-            lab.join()
+            lab.heal()
             lab.figure(f"partition: whole {words(lab.whole(90) - back)} after it was healed")
             for mark, half in zip(("even", "odd"), halves):
                 for writer in half:
@@ -209,7 +209,7 @@ def loss():
             name = f"{lost:.0%} lost" + (
                 f", up to {jitter * 1000:.0f} ms of delay" if jitter else ""
             )
-            lab.say(f"--- {name}")
+            lab.say(name)
             lab.wire.loss, lab.wire.jitter = lost, jitter
             with lab.step(f"{name}: state changes arrive"):
                 end, slowest, rounds = time.monotonic() + seconds, 0.0, 0
@@ -324,13 +324,13 @@ def stopped():
         short, long, others = peers[3], peers[4], peers[:3] + peers[5:]
         before = usage(peers)
         since = time.monotonic()
-        lab.say("--- h4 is stopped for 8 s, h5 for 20 s")
-        short.stop()
-        long.stop()
+        lab.say("h4 is stopped for 8 s, h5 for 20 s")
+        short.pause()
+        long.pause()
         try:
             with lab.step("a process stopped for 8 s is not held dead, and holds nobody dead"):
                 time.sleep(since + 8 - time.monotonic())
-                short.go_on()
+                short.resume()
                 back = time.monotonic()
                 until(
                     "it is alive at all",
@@ -352,8 +352,8 @@ def stopped():
                 }, reasons
                 time.sleep(max(0, since + 20 - time.monotonic()))
         finally:
-            short.go_on()
-            long.go_on()
+            short.resume()
+            long.resume()
         with lab.step("it goes on: all is whole"):
             back = time.monotonic()
             lab.figure(f"stopped for 20 s: whole {words(lab.whole() - back)} after it goes on")
@@ -642,7 +642,7 @@ def forgotten():
         ):
             back = time.monotonic()
             answers("seeds.example", 2)
-            lab.join()
+            lab.heal()
             lab.figure(
                 f"forgotten halves: one cluster {words(lab.whole() - back)} after the network was "
                 "whole"

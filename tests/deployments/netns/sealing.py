@@ -51,9 +51,9 @@ def play_snapshots(lab: Snapshots) -> None:
     lab.whole()
     first.ask("set", "v", "lost")
     for _ in range(2):
-        first.stop()
+        first.pause()
         time.sleep(PAUSE_SECONDS)
-        first.go_on()
+        first.resume()
         lab.exchange([*others, first], f"{time.monotonic()}")
     with lab.step("the member goes back to its start, and what it writes then arrives"):
         first.kill()
@@ -66,7 +66,6 @@ def play_snapshots(lab: Snapshots) -> None:
         assert not others[0].told("restarted"), "it must be the same life"
     with lab.step("a copy on another host ends and says why; the original stays"):
         copy = Peer(lab, 4, "vm", {"id": "vm", **lab.settings})
-        lab.others.append(copy.process)
         copy.refuses("set", "v", "copy")
         until("the copy has ended", lambda: copy.texts("warning", "clone of the one at 10.0.0.3"))
         assert copy.refuses("set", "v", "late")

@@ -137,7 +137,7 @@ class WorkerNodes:
 
     def lose_hosts(self, pods: list[Pod]) -> None:
         """Ends pods without a sign, and replaces their nodes as a cloud does after a spot loss."""
-        self.lab.switch.ip(*(f"link set p{pod.container.host} down" for pod in pods))
+        self.lab.unplug(*(pod.container.host for pod in pods))
         for pod in pods:
             pod.is_lost = True
             pod.container.kill()
