@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 from adapters import ADAPTERS
 from harness import Service
-from support.namespaces import isolate
+from lab import isolate
 
 
 @pytest.fixture(scope="session", autouse=True)

@@ -4,52 +4,35 @@ from __future__ import annotations
 
 import itertools
 import os
-import select
-import signal
 import subprocess
-from contextlib import ExitStack, suppress
+from contextlib import ExitStack
 from functools import cached_property
 from pathlib import Path
 
 from adapters import Adapter
 from clients import TIMEOUT, Client
+from lab import FAR, NEAR, Process
+
+SEEDS = f"{NEAR},{FAR}"
 
 
-class Worker:
+class Worker(Process):
+    """A server with its child processes, or a job."""
+
     def __init__(self, command: list[str | Path], settings: dict[str, str], log: Path) -> None:
         variables = {f"CLUSTER_GOSSIP_{name.upper()}": value for name, value in settings.items()}
-        self._log = log
-        with log.open("w") as stderr:
-            self.process = subprocess.Popen(
-                command,
-                env={**os.environ, **variables},
-                stdout=subprocess.PIPE,
-                stderr=stderr,
-                start_new_session=True,
-            )
+        super().__init__(
+            command,
+            log.stem,
+            env={**os.environ, **variables},
+            stdin=subprocess.DEVNULL,
+            stderr=log,
+            start_new_session=True,
+        )
 
     @cached_property
     def port(self) -> int:
-        assert select.select([self.process.stdout], [], [], TIMEOUT)[0], "the worker did not start"
-        return int(self.process.stdout.readline())
-
-    def log(self) -> str:
-        return self._log.read_text("utf-8", "replace")
-
-    def signal(self, number: int) -> None:
-        """Signals the server and its child processes."""
-        with suppress(ProcessLookupError):
-            os.killpg(self.process.pid, number)
-
-    def stop(self) -> None:
-        self.process.terminate()
-        self.process.wait(TIMEOUT)
-
-    def kill(self) -> None:
-        if self.process.returncode is None:
-            self.signal(signal.SIGKILL)
-        self.process.communicate()
-        print(f"--- {self._log.name}\n{self.log()}")
+        return int(self.read_line(what="its port"))
 
 
 class Service(ExitStack):
@@ -63,8 +46,8 @@ class Service(ExitStack):
     def run(self, *arguments: str, **settings: str) -> Worker:
         command = [*self.adapter.command, *arguments]
         worker = Worker(command, {"cluster": self.cluster, **settings}, next(self._logs))
-        self.callback(worker.kill)
-        return worker
+        self.callback(lambda: print(f"--- {worker.name}\n{worker.log()}"))
+        return self.enter_context(worker)
 
     def start(self, count: int) -> list[Worker]:
         return [self.run("serve") for _ in range(count)]
@@ -75,4 +58,4 @@ class Service(ExitStack):
         return client
 
     def publish(self, room: str, count: int, **settings: str) -> None:
-        assert self.run("publish", room, str(count), **settings).process.wait(TIMEOUT) == 0
+        assert self.run("publish", room, str(count), **settings).wait(TIMEOUT) == 0

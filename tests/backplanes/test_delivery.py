@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import pickle
-import signal
 import socket
 import subprocess
 import threading
@@ -11,11 +10,11 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-import hosts
 import pytest
 from clients import TIMEOUT, Client
 from cluster_gossip import Node
-from harness import Service
+from harness import SEEDS, Service
+from lab import second_host
 from support.waiting import until
 
 
@@ -56,11 +55,10 @@ def test_two_applications_on_one_host_do_not_mix(service: Service) -> None:
 
 
 def test_two_hosts_need_only_seeds(service: Service) -> None:
-    seeds = f"{hosts.FIRST},{hosts.SECOND}"
-    on_second_host = service.enter_context(hosts.second_host())
-    first = service.connect(service.run("serve", seeds=seeds))
-    with on_second_host():
-        second = service.connect(service.run("serve", seeds=seeds))
+    far_host = service.enter_context(second_host())
+    first = service.connect(service.run("serve", seeds=SEEDS))
+    with far_host.entered():
+        second = service.connect(service.run("serve", seeds=SEEDS))
     assert_connected(first, second)
 
 
@@ -116,7 +114,7 @@ def test_paused_worker_blocks_nobody_and_catches_up(service: Service) -> None:
     paused, running, unused = (service.run("serve", suspicion_stalled="1h") for _ in range(3))
     sleeper, sender = service.connect(paused), service.connect(running)
     assert unused.port
-    paused.signal(signal.SIGSTOP)
+    paused.pause()
     durations = []
     for room, worker in zip(numbers(10), [running, unused] * 5):
         start = time.monotonic()
@@ -127,7 +125,7 @@ def test_paused_worker_blocks_nobody_and_catches_up(service: Service) -> None:
         sender.call("say", "all", room)
         assert client.take_until(room)[-1:] == ["joined"]
     print(f"connect and join took {durations} ms")
-    paused.signal(signal.SIGCONT)
+    paused.resume()
     assert sleeper.take(10) == numbers(10)
 
 
@@ -143,25 +141,25 @@ def test_publisher_that_exits_immediately_loses_nothing(service: Service) -> Non
 def test_publisher_waits_for_a_paused_worker_and_then_fails(service: Service) -> None:
     (worker,) = service.start(1)
     client = service.connect(worker)
-    worker.signal(signal.SIGSTOP)
+    worker.pause()
     publisher = service.run("publish", "all", "3")
     until("the publisher has a node", lambda: is_bound(4712))
     with pytest.raises(subprocess.TimeoutExpired):
-        publisher.process.wait(3)
-    worker.signal(signal.SIGCONT)
-    assert publisher.process.wait(TIMEOUT) == 0
+        publisher.wait(3)
+    worker.resume()
+    assert publisher.wait(TIMEOUT) == 0
     assert client.take(3) == numbers(3)
 
-    worker.signal(signal.SIGSTOP)
+    worker.pause()
     failed = service.run("publish", "all", "1")
-    assert failed.process.wait(TIMEOUT) != 0
+    assert failed.wait(TIMEOUT) != 0
     assert "127.0.0.1:4711 does not respond, and may be a paused" in failed.log()
 
 
 def test_worker_starts_beside_a_paused_worker_and_warns(service: Service) -> None:
     (paused,) = service.start(1)
     service.connect(paused)
-    paused.signal(signal.SIGSTOP)
+    paused.pause()
     (worker,) = service.start(1)
     assert_connected(service.connect(worker))
     until("it warns", lambda: "127.0.0.1:4711 does not respond" in worker.log())

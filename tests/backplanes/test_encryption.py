@@ -12,11 +12,11 @@ def test_job_without_the_secret_delivers_nothing_and_says_why(service: Service) 
     client = service.connect(service.run("serve", secret=SECRET))
 
     careless = service.run("publish", "all", "3")
-    assert careless.process.wait(TIMEOUT) == 0
+    assert careless.wait(TIMEOUT) == 0
     assert "probably because it requires encryption" in careless.log()
 
     strict = service.run("publish", "all", "3", secret=SECRET.upper(), require_peer="on")
-    assert strict.process.wait(TIMEOUT) != 0
+    assert strict.wait(TIMEOUT) != 0
     assert "has a different secret" in strict.log()
 
     service.publish("all", 1, secret=SECRET, require_peer="on")
@@ -28,5 +28,5 @@ def test_job_without_the_secret_delivers_nothing_and_says_why(service: Service) 
 def test_job_beside_another_application_does_not_warn(service: Service) -> None:
     service.connect(service.run("serve", cluster="other", secret=SECRET))
     job = service.run("publish", "all", "1")
-    assert job.process.wait(TIMEOUT) == 0
+    assert job.wait(TIMEOUT) == 0
     assert "reached nobody" not in job.log()

@@ -10,12 +10,11 @@ from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from typing import NamedTuple
 
-import hosts
 import pytest
 from clients import TIMEOUT
 from cluster_gossip import _backplane
 from cluster_gossip.channels import GossipChannelLayer
-from support.namespaces import ip
+from lab import FAR, NEAR, isolate, second_host
 from support.waiting import until
 from test_channel_layer import ONE, TWO, assert_empty, run
 
@@ -28,15 +27,11 @@ class Layers(NamedTuple):
 @pytest.fixture
 def layers() -> Iterator[Layers]:
     """The worker receives on the channel "jobs"."""
-    with hosts.second_host() as on_second_host:
-        sender = GossipChannelLayer(
-            cluster="links", bind=f"{hosts.FIRST}:0", max_message_buffer=256 << 10
-        )
+    with second_host() as far_host:
+        sender = GossipChannelLayer(cluster="links", bind=f"{NEAR}:0", max_message_buffer=256 << 10)
         with sender.get_node() as node:
-            worker = GossipChannelLayer(
-                cluster="links", bind=f"{hosts.SECOND}:0", seeds=node.address
-            )
-            with on_second_host():
+            worker = GossipChannelLayer(cluster="links", bind=f"{FAR}:0", seeds=node.address)
+            with far_host.entered():
                 worker_node = worker.get_node()
             with worker_node:
                 worker_node.wait_synced(TIMEOUT)
@@ -47,11 +42,11 @@ def layers() -> Iterator[Layers]:
 
 def test_named_channel_keeps_messages_during_an_outage(layers: Layers) -> None:
     run(layers.sender.group_add("workers", "jobs"))
-    ip("link set first down")
+    isolate().ip("link set eth0 down")
     until("the worker is dead", lambda: not layers.sender.get_node().listeners("asgi:c:jobs"))
     run(layers.sender.send("jobs", ONE))
     run(layers.sender.group_send("workers", TWO))
-    ip("link set first up")
+    isolate().ip("link set eth0 up")
     assert [run(layers.worker.receive("jobs")) for _ in range(2)] == [ONE, TWO]
 
 
@@ -61,8 +56,7 @@ def test_concurrent_sends_outlast_the_timeout_while_the_link_makes_progress(
 ) -> None:
     # The messages need at least eight seconds.
     monkeypatch.setattr(_backplane, "TIMEOUT", 4)
-    limit = "tc qdisc add dev first root tbf rate 2mbit burst 16kb latency 100ms"
-    subprocess.run(limit.split(), check=True)
+    isolate().limit_rate(2, burst_kb=16, queue_ms=100)
     sends = [layers.sender.send("jobs", {"n": n, "data": os.urandom(50_000)}) for n in range(40)]
 
     async def gather() -> None:
@@ -83,7 +77,7 @@ from cluster_gossip.channels import GossipChannelLayer
 layer = GossipChannelLayer(cluster="links", bind=sys.argv[1], seeds=sys.argv[2])
 node = layer.get_node()
 node.wait_synced()
-subprocess.run("ip link set first down".split(), check=True)
+subprocess.run(sys.argv[3:], check=True)
 while node.listeners("asgi:c:jobs"):
     time.sleep(0.1)
 asyncio.run(layer.send("jobs", {}))
@@ -91,6 +85,7 @@ asyncio.run(layer.send("jobs", {}))
 
 
 def test_job_that_exits_with_kept_messages_prints_a_warning(layers: Layers) -> None:
-    command = [sys.executable, "-c", JOB, f"{hosts.FIRST}:0", layers.worker.get_node().address]
+    command = [sys.executable, "-c", JOB, f"{NEAR}:0", layers.worker.get_node().address]
+    command += [*isolate().prefix, "ip", "link", "set", "eth0", "down"]
     job = subprocess.run(command, capture_output=True, text=True, check=True, timeout=TIMEOUT)
     assert "kept during message_grace are dropped" in job.stderr

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import os
-import subprocess
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
@@ -14,14 +13,14 @@ from cluster_gossip import Node
 from cluster_gossip.channels import GossipChannelLayer
 from cluster_gossip.socketio import AsyncGossipManager, GossipManager
 from harness import Service
+from lab import isolate
 from test_outages import NAMES, Site
 
 
 @pytest.mark.parametrize("service", NAMES, indirect=True)
 def test_small_message_does_not_overtake_a_large_message(service: Service) -> None:
     site = Site(service)
-    limit = "tc qdisc add dev first root tbf rate 20mbit burst 16kb latency 100ms"
-    subprocess.run(limit.split(), check=True)
+    isolate().limit_rate(20, burst_kb=16, queue_ms=100)
     for _ in range(10):
         site.near.call("say", "all", f"result {os.urandom(50_000).hex()}")
         site.far.call("say", "all", "done")

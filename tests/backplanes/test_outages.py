@@ -2,22 +2,18 @@
 
 from __future__ import annotations
 
-import signal
-import subprocess
 from collections.abc import Iterator
 from contextlib import contextmanager
 
-import hosts
 import pytest
 from adapters import ADAPTERS
 from clients import TIMEOUT
 from cluster_gossip import Node
-from harness import Service
-from support.namespaces import ip
+from harness import SEEDS, Service
+from lab import isolate, second_host
 from support.waiting import until
 from test_delivery import assert_connected, numbers
 
-SEEDS = f"{hosts.FIRST},{hosts.SECOND}"
 NAMES = [name for name in ADAPTERS if name != "signalr"]
 each_adapter = pytest.mark.parametrize("service", NAMES, indirect=True)
 
@@ -28,11 +24,11 @@ class Site:
     def __init__(self, service: Service, **settings: str) -> None:
         settings = {"seeds": SEEDS, "suspicion_stalled": "5s", **settings}
         self._topic = service.adapter.topic
-        on_second_host = service.enter_context(hosts.second_host())
+        far_host = service.enter_context(second_host())
         self.near = service.connect(service.run("serve", **settings))
         self._witness = Node(cluster=service.cluster, backplane=True, **settings)
         service.enter_context(self._witness)
-        with on_second_host():
+        with far_host.entered():
             self._far_worker = service.run("serve", **settings)
             self.far = service.connect(self._far_worker)
         assert_connected(self.near, self.far)
@@ -51,15 +47,15 @@ class Site:
 
     @contextmanager
     def outage(self) -> Iterator[None]:
-        ip("link set first down")
+        isolate().ip("link set eth0 down")
         yield
-        ip("link set first up")
+        isolate().ip("link set eth0 up")
 
     @contextmanager
     def pause(self) -> Iterator[None]:
-        self._far_worker.signal(signal.SIGSTOP)
+        self._far_worker.pause()
         yield
-        self._far_worker.signal(signal.SIGCONT)
+        self._far_worker.resume()
 
 
 @each_adapter
@@ -153,9 +149,8 @@ def test_flush_reports_messages_that_wait_for_an_unreachable_worker(service: Ser
 @each_adapter
 def test_job_that_throws_still_delivers_over_a_slow_link(service: Service) -> None:
     site = Site(service)
-    limit = "tc qdisc add dev first root tbf rate 100mbit burst 64kb latency 100ms"
-    subprocess.run(limit.split(), check=True)
+    isolate().limit_rate(100, burst_kb=64, queue_ms=100)
     job = service.run("fail", seeds=SEEDS)
-    assert job.process.wait(TIMEOUT) == 1
+    assert job.wait(TIMEOUT) == 1
     assert "the job has failed" in job.log()
     assert [text.split()[0] for text in site.far.take(100)] == numbers(100)

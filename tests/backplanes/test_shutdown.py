@@ -130,7 +130,7 @@ def test_worker_opens_one_node_keeps_it_through_a_flush_and_leaves(site):
     assert client.take() == ["eager"]
     # Too large for the first packets, so an exit without a flush would cut it off.
     text = "x" * 100_000
-    assert site.run("script", text).process.wait(TIMEOUT) == 0
+    assert site.run("script", text).wait(TIMEOUT) == 0
     assert client.take() == [text]
     (server,) = node.listeners(site.adapter.topic)
     worker.stop()
@@ -149,7 +149,7 @@ def test_clients_follow_a_node_that_was_closed(site):
         seen.update(until_listeners(node, site.adapter.topic, seen))
         client.call("close")
         until_listeners(node, site.adapter.topic, seen)
-        assert site.run("script", turn).process.wait(TIMEOUT) == 0
+        assert site.run("script", turn).wait(TIMEOUT) == 0
         assert client.take() == [turn]
 
 
@@ -210,11 +210,11 @@ def test_flush_opens_no_node_and_reports_a_paused_receiver(tmp_path, caplog):
         service.connect(worker)
         with layer.get_node() as node:
             node.wait_synced(TIMEOUT)
-            worker.signal(signal.SIGSTOP)
+            worker.pause()
             asyncio.run(layer.group_send("all", {"type": "said", "text": "late"}))
             assert not backplanes.wait_sent(0.2)
             assert "may not have been delivered" in caplog.text
-            worker.signal(signal.SIGCONT)
+            worker.resume()
             assert backplanes.wait_sent(TIMEOUT)
 
 
@@ -236,5 +236,5 @@ def test_node_emitter_flushes_and_closes(tmp_path, monkeypatch, end):
         client = service.connect(service.run("serve", secret=secret))
         client.call("join", "lobby")
         service.adapter = Adapter([*NODE, tmp_path / "emit.mjs"], SocketIOClient, "")
-        assert service.run().process.wait(TIMEOUT) == (-signal.SIGKILL if "KILL" in end else 0)
+        assert service.run().wait(TIMEOUT) == (-signal.SIGKILL if "KILL" in end else 0)
         assert client.take() == [{"title": "Hello"}]

@@ -3,26 +3,23 @@
 from __future__ import annotations
 
 import json
-import signal
 import socket
 import subprocess
 import time
 from contextlib import ExitStack
 from pathlib import Path
 
-import hosts
 import pytest
 from adapters import NODE
 from clients import TIMEOUT
-from harness import Service, Worker
-from support.namespaces import ip
+from harness import SEEDS, Service, Worker
+from lab import FAR, isolate, second_host
 from support.waiting import until
 
 pytestmark = pytest.mark.parametrize("service", ["signalr"], indirect=True)
 
 # AddClusterGossip instead of AddClusterGossipBackplane.
 PLAIN = "--Call=plain"
-SEEDS = f"{hosts.FIRST},{hosts.SECOND}"
 
 
 def connect_stuck_client(service: Service, worker: Worker) -> None:
@@ -42,23 +39,22 @@ class Incident:
 
     def __init__(self, service: Service, *arguments: str, **settings: str) -> None:
         self.service = service
-        self.on_second_host = service.enter_context(hosts.second_host())
+        self.far_host = service.enter_context(second_host())
         command = ["serve", "--urls=http://0.0.0.0:0", *arguments]
         self.first = service.run(*command, seeds=SEEDS, **settings)
         self.servers = [{"port": self.first.port}]
-        with self.on_second_host():
+        with self.far_host.entered():
             self.second = service.run(*command, seeds=SEEDS, **settings)
-        self.servers.append({"host": hosts.SECOND, "port": self.second.port})
+        self.servers.append({"host": FAR, "port": self.second.port})
 
     def set_fault(self, kind: str, *, is_on: bool) -> None:
         if kind == "pause":
-            self.second.signal(signal.SIGSTOP if is_on else signal.SIGCONT)
+            (self.second.pause if is_on else self.second.resume)()
             return
         verb = "add" if is_on else "delete"
         rules = [f"rule {verb} {end} 4711-4774 blackhole" for end in ("sport", "dport")]
-        ip(*rules)
-        with self.on_second_host():
-            ip(*rules)
+        isolate().ip(*rules)
+        self.far_host.ip(*rules)
 
     def run(self, scenario: str, kind: str = "outage", seconds: float = 0) -> None:
         script = Path(__file__).with_name("signalr_incidents.mjs")
@@ -88,7 +84,7 @@ class Incident:
 @pytest.mark.parametrize("call", [PLAIN, "--Call=named"])
 def test_official_client(service: Service, call: str) -> None:
     workers = [service.run("serve", call, suspicion_stalled="1h") for _ in range(3)]
-    servers = json.dumps([{"port": worker.port, "pid": worker.process.pid} for worker in workers])
+    servers = json.dumps([{"port": worker.port, "pid": worker.pid} for worker in workers])
     cases = Path(__file__).with_name("signalr_cases.mjs")
     subprocess.run([*NODE, cases, servers], check=True, timeout=3 * TIMEOUT)
 
@@ -198,26 +194,24 @@ def test_backplane_can_use_the_application_node(service: Service) -> None:
 
 
 def test_concurrent_sends_outlast_the_send_timeout_on_a_slow_link(service: Service) -> None:
-    on_second_host = service.enter_context(hosts.second_host())
+    far_host = service.enter_context(second_host())
     receiver = service.connect(service.run("serve", seeds=SEEDS))
     receiver.call("join", "far")
-    with on_second_host():
+    with far_host.entered():
         sender = service.connect(service.run("serve", seeds=SEEDS, max_message_buffer="256KiB"))
-        shaping = "tc qdisc add dev second root tbf rate 2mbit burst 64kb latency 200ms"
-        subprocess.run(shaping.split(), check=True)
+    far_host.limit_rate(2, burst_kb=64, queue_ms=200)
     # In two hub protocols this is 5 MB, which takes 20 s. The send timeout is 15 s.
     sender.call("burst", "far", 250, 10_000)
     assert [int(text) for text in receiver.take(250)] == list(range(250))
 
 
 def test_crashing_job_delivers_its_messages_over_a_slow_link(service: Service) -> None:
-    on_second_host = service.enter_context(hosts.second_host())
+    far_host = service.enter_context(second_host())
     worker = service.run("serve", seeds=SEEDS)
     client = service.connect(worker)
-    with on_second_host():
-        shaping = "tc qdisc add dev second root tbf rate 100mbit burst 64kb latency 50ms"
-        subprocess.run(shaping.split(), check=True)
+    far_host.limit_rate(100, burst_kb=64, queue_ms=50)
+    with far_host.entered():
         job = service.run("crash", PLAIN, seeds=SEEDS)
-    assert job.process.wait(TIMEOUT) != 0
+    assert job.wait(TIMEOUT) != 0
     assert [int(text) for text in client.take(100)] == list(range(100))
     until("the job counts as crashed", lambda: "dead" in worker.log())
