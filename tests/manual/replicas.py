@@ -10,8 +10,9 @@ import subprocess
 import sys
 from pathlib import Path
 
+from lab import Process
 from support.checkout import INCLUDE, LINK, ROOT
-from support.waiting import LIMIT_SECONDS, until
+from support.waiting import until
 from terminals import COMMAND
 
 # support.checkout puts the binding on the path.
@@ -47,19 +48,19 @@ class Service:
         self.folder = folder
         self.command = shlex.split(command)
         self.witness = stack.enter_context(Node(id="witness", bind="127.0.0.1:0"))
-        self.replicas: dict[str, subprocess.Popen[bytes]] = {}
+        self.replicas: dict[str, Process] = {}
 
-    def start(self, name: str, /, *arguments: str, **overrides: str) -> subprocess.Popen[bytes]:
+    def start(self, name: str, /, *arguments: str, **overrides: str) -> Process:
         settings = {"id": name, "bind": "127.0.0.1:0", "seeds": self.witness.address} | overrides
         env = os.environ | {f"CLUSTER_GOSSIP_{key.upper()}": it for key, it in settings.items()}
         env.pop("PYTHONUNBUFFERED", None)
         # A test run in the background would pass on its ignored signals.
         command = ["env", "--default-signal", *self.command, *arguments]
-        log = self.folder / name
-        with log.with_suffix(".out").open("w") as out, log.with_suffix(".err").open("w") as err:
-            process = subprocess.Popen(command, cwd=self.folder, env=env, stdout=out, stderr=err)
+        out, err = self.folder / f"{name}.out", self.folder / f"{name}.err"
+        out.write_text("")
+        err.write_text("")
+        process = Process(command, name, cwd=self.folder, env=env, stdout=out, stderr=err)
         self.replicas[name] = self.stack.enter_context(process)
-        self.stack.callback(process.kill)
         self.stack.callback(lambda: print(f"--- {name}\n{self.output(name)}"))
         return process
 
@@ -80,9 +81,8 @@ class Service:
     def stop(self, name: str, number: signal.Signals = signal.SIGTERM) -> None:
         """Sends a signal to a running replica, and waits until it has exited without an error."""
         process = self.replicas.pop(name)
-        assert process.poll() is None
-        process.send_signal(number)
-        assert process.wait(LIMIT_SECONDS) in (0, -number)
+        process.check_running()
+        assert process.stop(number) in (0, -number)
 
     def terminate(self, name: str, number: signal.Signals = signal.SIGTERM) -> None:
         """Like `stop`, and checks that the replica has left the cluster instead of crashing."""

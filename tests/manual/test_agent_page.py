@@ -18,8 +18,8 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
+from lab import Namespace
 from support.checkout import ROOT
-from support.namespaces import Namespace, UnavailableError
 from support.waiting import LIMIT_SECONDS, until
 
 PROGRAMS = [str(ROOT / name) for name in ("target/debug", "build/nginx/sbin", "build/nginx/bin")]
@@ -77,11 +77,7 @@ def children(pid: int) -> list[str]:
 @pytest.fixture
 def host(tmp_path: Path) -> Iterator[Host]:
     with contextlib.ExitStack() as stack:
-        try:
-            created = Host(stack, tmp_path)
-        except UnavailableError as error:
-            pytest.skip(f"no network namespaces: {error}")
-        yield created
+        yield Host(stack, tmp_path)
 
 
 @pytest.mark.slow
