@@ -3,9 +3,15 @@
 #
 #     tests/outside/test.sh [ARGUMENT OF go test...]
 #
-# The last line is "N passed, N failed, 0 skipped". gofmt and go vet each count as a test.
+# The last line is "N passed, N failed, N skipped". gofmt and go vet each count as a test.
 set -uo pipefail
 cd "$(dirname "$0")/../.." || exit
+
+# Any other failure of the lab makes the tests below fail.
+if (cd tests && python3 -m lab 1 2>&1 </dev/null || true) | grep '^unavailable:'; then
+    echo "0 passed, 0 failed, 1 skipped"
+    exit
+fi
 
 log=$(mktemp)
 trap 'rm -f "$log"' EXIT

@@ -17,8 +17,8 @@ const patience = 90 * time.Second
 
 // Lab is a cluster of candidates. Its methods are for one goroutine.
 type Lab struct {
+	network
 	role      Role
-	hosts     []host
 	processes []*process
 	lives     int
 
@@ -37,7 +37,7 @@ type process struct {
 
 // New starts this program on each host. There it must act on OwnRole.
 func New(role Role) *Lab {
-	l := &Lab{role: role, hosts: newHosts(role.Hosts), processes: make([]*process, role.Hosts)}
+	l := &Lab{role: role, network: newNetwork(role.Hosts), processes: make([]*process, role.Hosts)}
 	l.Start(l.Others()[:role.Hosts-role.Spare]...)
 	return l
 }
@@ -148,7 +148,7 @@ func (l *Lab) Idle() []int { return l.Others(l.Running()...) }
 
 // Command prepares another program, such as a server, to run on a host.
 func (l *Lab) Command(host int, words ...string) *exec.Cmd {
-	words = l.hosts[host].within(words...)
+	words = slices.Concat(l.hosts[host].Prefix, words)
 	return exec.Command(words[0], words[1:]...)
 }
 
@@ -189,12 +189,8 @@ func (l *Lab) Successor(of Holding) Holding {
 
 // Close ends all processes and hosts, and returns the whole history.
 func (l *Lab) Close() History {
-	for i, h := range l.hosts {
-		if l.processes[i] != nil {
-			l.Kill(i)
-		}
-		must(0, h.input.Close())
-		must(0, h.keeper.Wait())
-	}
+	l.Kill(l.Running()...)
+	must(0, l.input.Close())
+	must(0, l.command.Wait())
 	return l.History()
 }

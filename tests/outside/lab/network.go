@@ -1,14 +1,17 @@
 // Package lab runs candidates as real processes, each on a host of its own, and records when they
-// lead. Hosts are network namespaces on one bridge, as in tests/deployments/netns.
+// lead. The hosts and the network faults come from tests/lab, which runs as a child process.
 //
 // A failure of the lab itself is a panic.
 package lab
 
 import (
+	"encoding/json"
 	"fmt"
 	"io"
 	"os"
 	"os/exec"
+	"path/filepath"
+	"runtime"
 	"strconv"
 	"strings"
 	"syscall"
@@ -29,7 +32,7 @@ func isIsolated() bool { return os.Getpid() == 1 && os.Getenv(isolatedVariable) 
 // end with it, also if it is killed.
 func Isolate() {
 	if isIsolated() {
-		run("link set lo up", "ip", "-batch", "-")
+		must(0, exec.Command("ip", "link", "set", "lo", "up").Run())
 		return
 	}
 	_ = os.Setenv(isolatedVariable, "1")
@@ -40,90 +43,64 @@ func Isolate() {
 	panic(syscall.Exec(must(exec.LookPath("unshare")), command, os.Environ()))
 }
 
-func run(input string, words ...string) {
-	command := exec.Command(words[0], words[1:]...)
-	command.Stdin = strings.NewReader(input + "\n")
-	if output, err := command.CombinedOutput(); err != nil {
-		panic(fmt.Sprintf("%v: %v\n%s\n%s", words, err, input, output))
-	}
-}
-
 // Address is the address at which the candidate of a host listens.
 func Address(host int) string { return IP(host) + ":4711" }
 
 // IP is the address of a host.
 func IP(host int) string { return fmt.Sprint("10.0.0.", host+1) }
 
-// host is a network namespace. An idle process keeps it, so that it outlives its candidates.
+// host is a network namespace. Its number in tests/lab is one higher than here.
 type host struct {
-	keeper *exec.Cmd
-	input  io.Closer
+	PID    int
+	Prefix []string
 }
 
-// newHosts connects new hosts to a new bridge. Without IPv6, they send nothing of their own.
-func newHosts(count int) []host {
-	if !isIsolated() {
-		panic("call Isolate first, so that the machine's network stays untouched")
-	}
-	hosts := make([]host, count)
-	var bridge string
-	for i := range hosts {
-		keeper := exec.Command("cat")
-		keeper.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNET}
-		hosts[i] = host{keeper, must(keeper.StdinPipe())}
-		must(0, keeper.Start())
-		pid := keeper.Process.Pid
-		if i == 0 {
-			bridge = fmt.Sprint("switch", pid)
-			run("link add "+bridge+" up type bridge", "ip", "-batch", "-")
+// network is a `python3 -m lab` process.
+type network struct {
+	command *exec.Cmd
+	input   io.WriteCloser
+	answers *json.Decoder
+	hosts   []host
+}
+
+// newNetwork connects new hosts to a new switch. They send no packets of their own.
+func newNetwork(count int) network {
+	_, source, _, _ := runtime.Caller(0)
+	n := network{command: exec.Command("python3", "-m", "lab", strconv.Itoa(count))}
+	n.command.Dir = filepath.Join(source, "../../..")
+	n.command.Stderr = os.Stderr
+	n.input, n.answers = must(n.command.StdinPipe()), json.NewDecoder(must(n.command.StdoutPipe()))
+	must(0, n.command.Start())
+	must(0, n.answers.Decode(&n.hosts))
+	return n
+}
+
+// call calls a method of the Python class Network, whose arguments are lists of hosts.
+func (n network) call(method string, lists ...[]int) {
+	request := []any{method}
+	for _, hosts := range lists {
+		numbers := make([]int, len(hosts))
+		for i, host := range hosts {
+			numbers[i] = host + 1
 		}
-		cable := "link add p%d up master %s type veth peer name eth0 netns %[1]d"
-		run(fmt.Sprintf(cable, pid, bridge), "ip", "-batch", "-")
-		run("link set eth0 addrgenmode none\naddress add "+IP(i)+"/24 dev eth0\n"+
-			"link set eth0 up\nlink set lo up", hosts[i].within("ip", "-batch", "-")...)
+		request = append(request, numbers)
 	}
-	return hosts
-}
-
-func (h host) within(words ...string) []string {
-	return append([]string{"nsenter", fmt.Sprint("--target=", h.keeper.Process.Pid), "--net"},
-		words...)
-}
-
-// table names the rules of this lab.
-func (l *Lab) table() string {
-	return fmt.Sprint("table netdev block", l.hosts[0].keeper.Process.Pid)
-}
-
-// rules drop packets as they enter the bridge. With a rule on the host, sending would fail there.
-func (l *Lab) rules(from, to []int) (rules string) {
-	var receivers []string
-	for _, receiver := range to {
-		receivers = append(receivers, IP(receiver))
-	}
-	for _, sender := range from {
-		rules += fmt.Sprintf("%s { chain p%d { type filter hook ingress device p%[2]d priority 0; "+
-			"ip daddr { %s } drop; }; }\n",
-			l.table(), l.hosts[sender].keeper.Process.Pid, strings.Join(receivers, ", "))
-	}
-	return rules
+	must(0, json.NewEncoder(n.input).Encode(request))
+	must(0, n.answers.Decode(new(any)))
 }
 
 // Block drops the packets from some hosts to others.
-func (l *Lab) Block(from, to []int) { run(l.rules(from, to), "nft", "-f", "-") }
+func (n network) Block(from, to []int) { n.call("block", from, to) }
 
 // Cut drops all packets between these hosts and the others, from one moment on.
-func (l *Lab) Cut(side ...int) {
-	others := l.Others(side...)
-	run(l.rules(side, others)+l.rules(others, side), "nft", "-f", "-")
-}
+func (n network) Cut(side ...int) { n.call("cut", side) }
 
-// Heal ends all blocks and cuts. There must be one.
-func (l *Lab) Heal() { run("delete "+l.table(), "nft", "-f", "-") }
+// Heal ends all blocks and cuts.
+func (n network) Heal() { n.call("heal") }
 
 // Sent returns the bytes that a host has sent, with the headers from Ethernet upward.
-func (l *Lab) Sent(host int) int {
-	table := must(os.ReadFile(fmt.Sprintf("/proc/%d/net/dev", l.hosts[host].keeper.Process.Pid)))
+func (n network) Sent(host int) int {
+	table := must(os.ReadFile(fmt.Sprintf("/proc/%d/net/dev", n.hosts[host].PID)))
 	_, row, _ := strings.Cut(string(table), "eth0:")
 	return must(strconv.Atoi(strings.Fields(row)[8]))
 }
