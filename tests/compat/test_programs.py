@@ -3,6 +3,7 @@
 The facts cover names and types. These cover what the calls do, for example their units.
 """
 
+import re
 import shutil
 import sys
 
@@ -18,15 +19,20 @@ def programs(name):
     )
 
 
-@pytest.fixture
-def link(tmp_path):
+@pytest.fixture(scope="module")
+def link(tmp_path_factory):
+    folder = tmp_path_factory.mktemp("library")
     for name in ("libcluster_gossip.so", "libcluster_gossip.so.1"):
-        (tmp_path / name).symlink_to(TODAY.library)
-    return [f"-L{tmp_path}", "-lcluster_gossip", f"-Wl,-rpath,{tmp_path}", "-lpthread"]
+        (folder / name).symlink_to(TODAY.library)
+    return [f"-L{folder}", "-lcluster_gossip", f"-Wl,-rpath,{folder}", "-lpthread"]
+
+
+def build(folder, *words):
+    run(*words, f"-I{ROOT}/include", f"-I{ROOT}/bindings/cpp", "-o", folder / "program")
 
 
 def build_and_run(folder, *words):
-    run(*words, f"-I{ROOT}/include", f"-I{ROOT}/bindings/cpp", "-o", folder / "program")
+    build(folder, *words)
     run(folder / "program", env={}, cwd=folder)
 
 
@@ -36,8 +42,40 @@ def test_c_program_runs(source, link, tmp_path):
     build_and_run(tmp_path, "cc", "-std=c11", *warnings, source, *link)
 
 
+def combined(sources):
+    """One C++ file with each program in a namespace. Its argument names the release to run."""
+    includes, programs, calls = {"#include <string>\n"}, [], []
+    for source in sources:
+        text, commit = source.read_text(), source.parent.name
+        includes.update(re.findall(r"^#include .*\n", text, re.MULTILINE))
+        # Only the global main() returns 0 implicitly.
+        body, handler, rest = text.rpartition("\n} catch")
+        programs += [f"namespace v{commit} {{", f'#line 1 "{source}"']
+        programs += [f"{body} return 0;{handler}{rest}}}"]
+        programs += [f"#undef {name}" for name in re.findall(r"^#define (\w+)", text, re.MULTILINE)]
+        calls.append(f'if (words[1] == std::string("{commit}")) return v{commit}::main();')
+    main = ["int main(int, char **words) {", *calls, "return 2; }"]
+    return "\n".join([*sorted(includes), *programs, *main])
+
+
+@pytest.fixture(scope="module")
+def cpp_programs(link, tmp_path_factory):
+    """Most of the compile time goes to the header's templates, so the programs share one build."""
+    folder = tmp_path_factory.mktemp("cpp")
+    (folder / "all.cpp").write_text(combined(sorted(HERE.glob("releases/*/program.cpp"))))
+    build(folder, "c++", "-std=c++17", folder / "all.cpp", *link)
+    return folder / "program"
+
+
 @programs("program.cpp")
-def test_cpp_program_runs(source, link, tmp_path):
+def test_cpp_program_runs(source, cpp_programs, tmp_path):
+    run(cpp_programs, source.parent.name, env={}, cwd=tmp_path)
+
+
+@pytest.mark.slow
+@programs("program.cpp")
+def test_cpp_program_builds_alone(source, link, tmp_path):
+    """In the shared build, one program's includes could hide that another lacks a header."""
     build_and_run(tmp_path, "c++", "-std=c++17", source, *link)
 
 
