@@ -14,3 +14,9 @@ mod names_2b1cfa6;
 
 #[path = "../compat/releases/2b1cfa6/program.rs"]
 mod program_2b1cfa6;
+
+#[path = "../compat/releases/d1392bd/names.rs"]
+mod names_d1392bd;
+
+#[path = "../compat/releases/d1392bd/program.rs"]
+mod program_d1392bd;

@@ -33,6 +33,15 @@ max_state_size_per_member=1MiB
 rumors=off
 log_level=info
 """
+# The test fills in the ports, because the node contacts each listed address.
+REGISTRY_TEXT = """\
+# A registry file with each form of line.
+127.0.0.2:{port}
+
+  127.0.0.3:{range}-{range}  # a port range
+127.0.0.1
+"""
+SECRET = "django-insecure-x$HOME#(a)%AB_C%=$Q1*^@!größe\n"
 VALUES = {"text": "héllo", "bool": True, "int": -7, "double": 0.5, "bytes": b"\0\1"}
 VALUES.update(json={"a": [1]}, message=gossip.Any("type.googleapis.com/shop.Order", b"\x08\x01"))
 SHARED = {**VALUES, "default": 10}
@@ -66,9 +75,9 @@ def example():
         return writer.snapshot(), positions
 
 
-def own_socket():
+def own_socket(host="127.0.0.1"):
     own = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
-    own.bind(("127.0.0.1", 0))
+    own.bind((host, 0))
     own.settimeout(PATIENCE_SECONDS)
     return own
 
@@ -102,8 +111,22 @@ def write_shared(folder):
         shutil.copyfile(path, folder / "shared-values.bin")
 
 
+def derived_key(secret):
+    env = {"CLUSTER_GOSSIP_SECRET": secret}
+    return run(TODAY.command, "keygen", "--from-secret", env=env).strip()
+
+
+def write_secret(folder):
+    """Writes a secret, its key, and a packet that a node with this secret has encrypted."""
+    found = {"secret": SECRET, "key": derived_key(SECRET), "packet": first_packet(secret=SECRET)}
+    (folder / "secret.json").write_text(json.dumps(found, indent=1) + "\n")
+
+
 def write(folder):
     write_shared(folder)
+    write_secret(folder)
+    (folder / "registry.txt").write_text(REGISTRY_TEXT)
+    (folder / "token.txt").write_text(run(TODAY.command, "keygen"))
     keys = [gossip.new_key(), gossip.new_key()]
     names = [line.partition("=")[0].strip() for line in SETTINGS_TEXT.splitlines() if "=" in line]
     snapshot, positions = example()

@@ -1,13 +1,18 @@
 """What users have stored with a release opens, and means the same."""
 
+import base64
+import contextlib
+import http.client
 import json
 import shutil
+import subprocess
 
 import pytest
+from support.ports import free_ports
 from support.waiting import until
 
 import stored
-from checkout import HERE, PATIENCE_SECONDS
+from checkout import HERE, PATIENCE_SECONDS, TODAY
 from listers.reports import in_force
 from wire import Packet, varint
 
@@ -146,6 +151,52 @@ def test_backup_restores_its_values(path):
         node.wait_synced(PATIENCE_SECONDS)
         stored.command(node, "restore", path)
         assert shared_values(node) == stored.SHARED
+
+
+@files("stored/secret.json")
+def test_secret_gives_same_key(path):
+    found = json.loads(path.read_text())
+    assert stored.derived_key(found["secret"]) == found["key"]
+    for settings in ({"secret": found["secret"]}, {"seal": "require", "keys": [found["key"]]}):
+        with stored.node(**settings) as node:
+            answer(node, bytes.fromhex(found["packet"]))
+            assert node.metrics()["frames_received_observe"] == 1
+
+
+@files("stored/registry.txt")
+def test_registry_file_lists_its_addresses(path, tmp_path):
+    registry = tmp_path / "registry"
+    with stored.own_socket("127.0.0.2") as single, stored.own_socket("127.0.0.3") as ranged:
+        ports = {"port": single.getsockname()[1], "range": ranged.getsockname()[1]}
+        registry.write_text(path.read_text().format(**ports))
+        # A line without a port stands for the node's own port, or for the default if that is 0.
+        bind = f"127.0.0.1:{free_ports()}"
+        with stored.gossip.Node(bind=bind, registry=f"file+{registry}") as node:
+            assert single.recv(65536)
+            assert ranged.recv(65536)
+            # One invalid line would void the whole list.
+            until("the list is accepted", lambda: "3 listed" in node.describe())
+
+
+def status(host, **headers):
+    with contextlib.closing(http.client.HTTPConnection(host, timeout=PATIENCE_SECONDS)) as client:
+        client.request("GET", "/api/health", headers=headers)
+        return client.getresponse().status
+
+
+@files("stored/token.txt")
+def test_token_file_admits_its_token(path):
+    token = path.read_text().strip()
+    basic = base64.b64encode(f"admin:{token}".encode()).decode()
+    words = [TODAY.command, "--json", "serve", "--listen=127.0.0.1:0", f"--token-file={path}"]
+    with stored.node() as node, contextlib.ExitStack() as stack:
+        words += ["--address", node.address, "--setting=bind=127.0.0.1:0"]
+        server = stack.enter_context(subprocess.Popen(words, stdout=subprocess.PIPE))
+        stack.callback(server.kill)
+        host = json.loads(server.stdout.readline())["url"].removeprefix("http://")
+        assert status(host) == 401
+        assert status(host, Authorization=f"Bearer {token}") == 200
+        assert status(host, Authorization=f"Basic {basic}") == 200
 
 
 @files("documents/app.*")

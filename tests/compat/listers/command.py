@@ -32,8 +32,11 @@ def facts():
         script = Script(Path(folder), stack)
         parts = [script.alone, script.access, script.read, script.write]
         # The script also runs against the releases that predate these subcommands.
-        if "\n  listen " in run(TODAY.command, "-h", env=ENVIRONMENT):
+        usage = run(TODAY.command, "-h", env=ENVIRONMENT)
+        if "\n  listen " in usage:
             parts += [script.documents, script.backups, script.messages]
+        if "\n  retire " in usage:
+            parts += [script.secrets, script.coordination]
         for part in (*parts, script.follow):
             # Whether the version of a departed member is still known is not guaranteed.
             yield from (fact for fact in part() if not fact.endswith(".version is null"))
@@ -207,6 +210,35 @@ class Script:
         with self.a.listen("jobs", replies=True):
             self.a.wait_listening(PATIENCE_SECONDS)
             yield from self.inside("request jobs unanswered --deadline 50ms")
+
+    def secrets(self):
+        secret = {"CLUSTER_GOSSIP_SECRET": "0123456789abcdef" * 2}
+        yield from self.use("--json keygen --from-secret", lambda found: found, **secret)
+        yield from self.use("keygen --from-secret")
+        yield from self.use("--json settings seal --effective", values, **secret)
+
+    def coordination(self):
+        """Uses a cluster of its own, so that its only finding is the ban."""
+        node = self.node("q", cluster="jobs")
+        self.words["JOBS"] = node.address
+        for text in ("elections", "bans", "retire q"):
+            yield from self.use(f"{text} -a JOBS")
+        node.wait_synced(PATIENCE_SECONDS)
+        self.stack.enter_context(node.leading("cron", quorum=0, lease=60))
+        node.share("flag", True)
+        node.ban("x", "full", 3600)
+        server = self.start("--json serve --listen 127.0.0.1:0 -a JOBS")
+        host = json.loads(server.stdout.readline())["url"].removeprefix("http://")
+        for path, word in {"leaders": b'"cron"', "shared": b'"flag"', "health": b"full"}.items():
+            until(f"the {path} route", lambda p=path, w=word: w in get(host, f"/api/{p}")[2])
+            found = json.loads(get(host, f"/api/{path}")[2])
+            if path == "health":
+                # A busy machine can add findings of other shapes.
+                found["findings"] = [it for it in found["findings"] if it["kind"] == "banned"]
+            yield from shape(found, f"GET /api/{path} $")
+        yield from self.use("--json elections -a JOBS", lambda rows: rows[0]["name"])
+        yield from self.use("--json bans -a JOBS", lambda rows: rows[0]["reason"])
+        yield from self.use("--json retire lost --exact-id -a JOBS", lambda found: found)
 
     def follow(self):
         """Changes the cluster while `watch` and `serve` run."""

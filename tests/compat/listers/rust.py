@@ -291,7 +291,10 @@ class Crate:
             return self.path(inner)
         if form == "borrowed_ref":
             lifetime = f"{inner['lifetime']} " if inner["lifetime"] else ""
-            return f"&{lifetime}{'mut ' * inner['is_mutable']}{self.type(inner['type'])}"
+            target = self.type(inner["type"])
+            if target.startswith("impl ") and " + " in target:
+                target = f"({target})"
+            return f"&{lifetime}{'mut ' * inner['is_mutable']}{target}"
         if form == "tuple":
             return f"({''.join(f'{self.type(each)}, ' for each in inner)})"
         if form == "slice":
