@@ -17,7 +17,7 @@ import time
 from pathlib import Path
 
 sys.path.append(str(Path(__file__).resolve().parents[1] / "tests"))
-from support import namespaces
+from lab import isolate
 
 FIRST_PORT = 4711
 TIMEOUT_MS = 30_000
@@ -74,7 +74,7 @@ def main() -> None:
     parser.add_argument("--seeds", type=int, default=3)
     parser.add_argument("--rounds", type=int, default=11)
     options = parser.parse_args()
-    namespaces.isolate()
+    isolate()
     libraries = [ctypes.CDLL(os.path.abspath(path)) for path in options.libraries]
     seeds = ",".join(f"127.0.0.1:{FIRST_PORT + index}" for index in range(options.seeds))
     rounds = [

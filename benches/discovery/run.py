@@ -12,7 +12,6 @@ import json
 import math
 import os
 import re
-import selectors
 import shutil
 import statistics
 import subprocess
@@ -21,7 +20,7 @@ import time
 from pathlib import Path
 from typing import NamedTuple, Protocol
 
-import network
+from hosts import Host, address, running
 
 HERE = Path(__file__).resolve().parent
 ROOT = HERE.parents[1]
@@ -36,6 +35,7 @@ PATIENCE_SECONDS = 130
 SETTLE_SECONDS = 15
 # A multiple of each interval of an idle member.
 IDLE_SECONDS = 60
+POLL_SECONDS = 0.5
 
 
 class Library(Protocol):
@@ -82,32 +82,35 @@ class Times(NamedTuple):
     whole: float
 
 
-def start(library: Library, hosts: list[network.Host]) -> Times:
+def start(library: Library, hosts: list[Host]) -> Times:
     """Starts all programs at once, and waits until each knows all."""
-    outputs = dict.fromkeys(hosts, "")
-    opened: dict[network.Host, float] = {}
-    with selectors.DefaultSelector() as waiting:
-        for host in hosts:
-            waiting.register(host.output, selectors.EVENT_READ, host)
-        since = time.monotonic()
-        for host in hosts:
-            host.start()
-        while waiting.get_map() and (left := since + PATIENCE_SECONDS - time.monotonic()) > 0:
-            for key, _ in waiting.select(left):
-                host, text = key.data, os.read(key.fd, 65536).decode(errors="replace")
-                if not text:
-                    raise SystemExit(f"a member of {library.name} has ended:\n{outputs[host]}")
-                outputs[host] += text
-                is_open, is_whole = library.progress(outputs[host], len(hosts))
-                if is_open:
-                    opened.setdefault(host, time.monotonic() - since)
-                if is_whole:
-                    waiting.unregister(host.output)
-        whole = math.inf if waiting.get_map() else time.monotonic() - since
-    return Times(max(opened.get(host, math.inf) for host in hosts), whole)
+    since = time.monotonic()
+    for host in hosts:
+        host.send()
+    while True:
+        # The lines have timestamps, so a long pause costs no precision and disturbs no member.
+        time.sleep(POLL_SECONDS)
+        each = [progress(library, host, len(hosts), since) for host in hosts]
+        times = Times(*map(max, zip(*each)))
+        if math.isfinite(times.whole) or time.monotonic() > since + PATIENCE_SECONDS:
+            return times
 
 
-def settle(library: Library, hosts: list[network.Host]) -> None:
+def progress(library: Library, host: Host, members: int, since: float) -> Times:
+    """The times of one member, according to its output so far."""
+    host.check_running()
+    output, opened = "", math.inf
+    for at, line in list(host.output):
+        output += f"{line}\n"
+        is_open, is_whole = library.progress(output, members)
+        if is_open:
+            opened = min(opened, at - since)
+        if is_whole:
+            return Times(opened, at - since)
+    return Times(opened, math.inf)
+
+
+def settle(library: Library, hosts: list[Host]) -> None:
     """Forms a cluster whose start is not measured."""
     if math.isinf(start(library, hosts).whole):
         raise SystemExit(f"the members of {library.name} have not found each other")
@@ -116,19 +119,19 @@ def settle(library: Library, hosts: list[network.Host]) -> None:
 
 def without_address(library: Library) -> Times:
     command = library.command(MEMBERS, None, None)
-    with network.hosts({f"m{n}": (n, command) for n in range(1, MEMBERS + 1)}) as hosts:
+    with running({f"m{n}": (n, command) for n in range(1, MEMBERS + 1)}) as hosts:
         return start(library, hosts)
 
 
 def save_state(library: Library, folder: Path) -> None:
     """Runs the members with their seed, so that each leaves a file in the folder."""
     folder.mkdir()
-    seed = network.address(SEED)
+    seed = address(SEED)
     commands = {
         f"m{n}": (n, library.command(MEMBERS + 1, seed, folder / f"m{n}"))
         for n in (SEED, *range(1, MEMBERS + 1))
     }
-    with network.hosts(commands) as hosts:
+    with running(commands) as hosts:
         settle(library, hosts)
 
 
@@ -139,18 +142,18 @@ def restart(library: Library, saved: Path, unchanged: int) -> Times:
         commands = {
             f"m{n}": (
                 n if n <= unchanged else n + MOVED,
-                library.command(MEMBERS, network.address(SEED), Path(folder, f"m{n}")),
+                library.command(MEMBERS, address(SEED), Path(folder, f"m{n}")),
             )
             for n in range(1, MEMBERS + 1)
         }
-        with network.hosts(commands) as hosts:
+        with running(commands) as hosts:
             return start(library, hosts)
 
 
 def idle(seed: str | None) -> dict[str, float]:
     """Bytes a second of one idle member of this library."""
     command = Ours().command(MEMBERS, seed, None)
-    with network.hosts({f"m{n}": (n, command) for n in range(1, MEMBERS + 1)}) as hosts:
+    with running({f"m{n}": (n, command) for n in range(1, MEMBERS + 1)}) as hosts:
         settle(Ours(), hosts)
         before = [host.traffic() for host in hosts]
         time.sleep(IDLE_SECONDS)
@@ -214,7 +217,7 @@ def measure_starts(libraries: list[Library], runs: int) -> list[dict[str, object
 def measure_idle() -> dict[str, dict[str, float]]:
     print("\n| seeds | sent, B/s | received, B/s |", flush=True)
     rows = {}
-    for title, seed in ("one address", network.address(1)), ("`lan+PORT`", None):
+    for title, seed in ("one address", address(1)), ("`lan+PORT`", None):
         rows[title] = idle(seed)
         print(
             f"| {title} | {rows[title]['sent']:.1f} | {rows[title]['received']:.1f} |", flush=True

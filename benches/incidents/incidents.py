@@ -2,55 +2,53 @@
 
 from __future__ import annotations
 
-import signal
 import time
 from collections.abc import Callable
 from dataclasses import dataclass
 from functools import partial
 
-from deployment import MESSAGE_BYTES, Lab
+from deployment import MESSAGE_BYTES, Deployment
 
 
 @dataclass(frozen=True)
 class Incident:
     title: str
-    cause: Callable[[Lab], None]
+    cause: Callable[[Deployment], None]
     servers: int = 1
 
 
-def outage(seconds: int, lab: Lab) -> None:
+def outage(seconds: int, lab: Deployment) -> None:
     host = lab.follower().host
-    host.disconnect()
+    lab.disconnect(host)
     time.sleep(seconds)
-    host.reconnect()
+    lab.reconnect(host)
 
 
-def pause(lab: Lab) -> None:
+def pause(lab: Deployment) -> None:
     host = lab.follower().host
-    host.signal(signal.SIGSTOP)
+    lab.pause(host)
     time.sleep(20)
-    host.signal(signal.SIGCONT)
+    lab.resume(host)
 
 
-def slow_uplink(lab: Lab) -> None:
+def slow_uplink(lab: Deployment) -> None:
     """A worker offers 4 Mbit/s of messages to a link of 2 Mbit/s."""
     worker = lab.follower()
-    tc = partial(worker.host.namespace.run, "tc", "-batch", "-")
-    tc(text="qdisc add dev eth0 root tbf rate 2mbit burst 32kb latency 100ms\n")
+    lab.namespace(worker.host).limit_rate(2, burst_kb=32, queue_ms=100)
     worker.set_message_size(100_000)
     time.sleep(20)
     worker.set_message_size(MESSAGE_BYTES)
-    tc(text="qdisc delete dev eth0 root\n")
+    lab.namespace(worker.host).remove_rate_limit()
 
 
-def rolling_restart(lab: Lab) -> None:
+def rolling_restart(lab: Deployment) -> None:
     for old in lab.running()[1:]:
         lab.add_worker().set_message_size(MESSAGE_BYTES)
-        old.retire().stop(signal.SIGTERM)
+        lab.stop(old.retire())
 
 
-def restart_server(lab: Lab) -> None:
-    lab.servers[0].stop(signal.SIGTERM)
+def restart_server(lab: Deployment) -> None:
+    lab.stop(lab.servers[0])
     time.sleep(1)
     lab.start_server(lab.servers[0])
 
@@ -62,8 +60,8 @@ INCIDENTS = {
     "pause": Incident("Worker paused for 20 s", pause),
     "slow-uplink": Incident("Slow uplink", slow_uplink),
     "rolling-restart": Incident("Rolling restart", rolling_restart),
-    "lost-worker": Incident("Lost worker host", lambda lab: lab.follower().retire().lose()),
-    "lost-leader": Incident("Lost leader host", lambda lab: lab.leader().retire().lose()),
+    "lost-worker": Incident("Lost worker host", lambda lab: lab.power_off(lab.follower().retire())),
+    "lost-leader": Incident("Lost leader host", lambda lab: lab.power_off(lab.leader().retire())),
     "restarted-server": Incident("Restarted server", restart_server),
-    "lost-server": Incident("Lost server, 1 of 3", lambda lab: lab.servers[0].lose(), servers=3),
+    "lost-server": Incident("Lost server, 1 of 3", lambda lab: lab.power_off(lab.servers[0]), 3),
 }

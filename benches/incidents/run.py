@@ -11,9 +11,10 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 from statistics import mean
 
-from scoring import lost, score
+from deployment import MESSAGE_BYTES, Deployment
 from incidents import INCIDENTS
-from deployment import MESSAGE_BYTES, Failure, Lab
+from lab import LabError
+from scoring import lost, score
 from servers import ROOT
 
 TITLES = {"gossip": "Cluster Gossip", "redis": "Redis", "nats": "NATS", "etcd": "etcd"}
@@ -29,8 +30,8 @@ RENEWAL_INTERVAL = 1
 
 def measure(name: str, system: str, turn: int, rounds: int) -> dict[str, float]:
     incident = INCIDENTS[name]
-    with Lab(system, OUTPUT / f"{name}-{system}-{turn}") as lab:
-        lab.start(incident.servers)
+    with Deployment(system, OUTPUT / f"{name}-{system}-{turn}") as lab:
+        lab.deploy(incident.servers)
         for worker in lab.workers:
             worker.set_message_size(MESSAGE_BYTES)
             # Simultaneous sends would have no order to check.
@@ -49,7 +50,7 @@ def measure(name: str, system: str, turn: int, rounds: int) -> dict[str, float]:
     return result
 
 
-def drain(lab: Lab) -> None:
+def drain(lab: Deployment) -> None:
     """Ends the traffic, and waits for late messages and replies."""
     lab.refresh()
     for worker in lab.running():
@@ -108,8 +109,8 @@ def main() -> None:
         }
         for run, rounds in runs.items():
             rounds.append(run.result())
-    except Failure as failure:
-        sys.exit(f"FAILED: {failure}")
+    except LabError as failure:
+        sys.exit(f"FAILED: {failure}\nThe logs are in {OUTPUT}.")
     finally:
         pool.shutdown(cancel_futures=True)
     (OUTPUT / "results.json").write_text(json.dumps(results, indent=2) + "\n")

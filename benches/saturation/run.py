@@ -13,15 +13,21 @@ import argparse
 import json
 import os
 import subprocess
+import sys
 import tempfile
 from contextlib import ExitStack
 from itertools import product
 from pathlib import Path
 
+sys.path.append(str(Path(__file__).resolve().parents[2] / "tests"))
+from lab import Process
+
 HERE = Path(__file__).resolve().parent
 ROOT = HERE.parents[1]
 LOADS = ("keys", "churn")
 WRITERS = 3
+# Longer than a member itself waits for the start, or for the recovery.
+PATIENCE_SECONDS = 180
 # Name, title and format of each figure.
 COLUMNS = (
     ("sets_per_s", "sets/s", ",.0f"),
@@ -43,37 +49,23 @@ def build(library: Path, directory: Path) -> Path:
     return program
 
 
-def read_line(member: subprocess.Popen[str]) -> str:
-    line = member.stdout.readline() if member.stdout else ""
-    if not line:
-        raise SystemExit(f"a member has ended with status {member.wait()}")
-    return line.strip()
-
-
 def measure(program: Path, load: str, count: int, seconds: float) -> dict[str, float]:
     """Runs one cluster. Returns the figures of its worst member, and the sums of the counters."""
-    members: list[subprocess.Popen[str]] = []
+    members: list[Process] = []
     seeds = ""
     with ExitStack() as stack:
         for number in range(count):
             settings = f"id=m{number}\nbind=127.0.0.1:0\n{seeds}"
             role = load if number < WRITERS else "none"
-            member = subprocess.Popen(
-                [str(program), settings, str(count), str(WRITERS), role, str(seconds)],
-                stdin=subprocess.PIPE,
-                stdout=subprocess.PIPE,
-                text=True,
-            )
-            stack.enter_context(member)
-            stack.callback(member.kill)
-            members.append(member)
-            address = read_line(member)
+            command = [str(program), settings, str(count), str(WRITERS), role, str(seconds)]
+            members.append(stack.enter_context(Process(command, f"m{number}")))
+            address = members[-1].read_line()
             seeds = seeds or f"seeds={address}"
         for member in members:
-            read_line(member)
+            member.read_line(PATIENCE_SECONDS)
         for member in members:
-            print(file=member.stdin, flush=True)
-        each = [json.loads(read_line(member)) for member in members]
+            member.send()
+        each = [json.loads(member.read_line(seconds + PATIENCE_SECONDS)) for member in members]
     return {
         "sets_per_s": sum(one["sets"] for one in each) / seconds,
         **{name: max(one[name] for one in each) for name in ("lag_s", "memory_mb", "recovery_s")},

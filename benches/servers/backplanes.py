@@ -4,9 +4,6 @@ from __future__ import annotations
 
 import argparse
 import os
-import signal
-import subprocess
-import sys
 import tempfile
 from collections import defaultdict
 from collections.abc import Callable, Iterator
@@ -14,8 +11,8 @@ from contextlib import ExitStack
 from pathlib import Path
 from statistics import median
 
-import links
-from clusters import LOOPBACK, Failure, Member, end, start_server
+from clusters import Member, exit_on_failure, private_network, start_server
+from lab import LOOPBACK, isolate
 from measures import Usage
 from rows import rounded
 from run import at_least
@@ -39,16 +36,13 @@ def start_backend(system: str, stack: ExitStack) -> tuple[list[int], list[str]]:
 
 
 def spawn(name: str, command: list[str], stack: ExitStack) -> Member:
-    pipe = subprocess.PIPE
-    process = subprocess.Popen(command, stdin=pipe, stdout=pipe, text=True, bufsize=1)
-    stack.callback(end, process)
-    return Member(name, process)
+    return stack.enter_context(Member(command, name))
 
 
 def cost(pids: list[int], count: int, work: Callable[[], float]) -> Figures:
-    usage, (before, _) = Usage(pids), links.traffic()
+    usage, (before, _) = Usage(pids), isolate().sent()
     time_ns = work()
-    traffic = links.traffic()[0] - before
+    traffic = isolate().sent()[0] - before
     return time_ns / 1000, usage.since_start()[0] / 1000 / count, traffic / count
 
 
@@ -61,15 +55,12 @@ def compare(framework: str, size: int, measure: Measure) -> None:
     options = parser.parse_args()
     os.environ["CLUSTER_GOSSIP_LIBRARY"] = str(options.library.resolve() / LIBRARY)
     os.environ["PYTHONPATH"] = str(ROOT / "bindings/python/src")
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
     results: dict[str, dict[str, list[Figures]]] = defaultdict(lambda: defaultdict(list))
-    try:
-        links.isolate()
+    with exit_on_failure():
+        private_network()
         for system in (OURS, REDIS) * options.rounds:
             for title, figures in measure(system, options.workers, options.messages):
                 results[title][system].append(figures)
-    except Failure as failure:
-        sys.exit(f"FAILED: {failure}")
     print(f"{framework}, {options.workers} workers. Each cell: {OURS} / {REDIS} (ratio)\n")
     print("| Workload | Time (µs) | CPU time (µs) | Bytes |\n| --- | ---: | ---: | ---: |")
     for title, rounds in results.items():

@@ -21,9 +21,9 @@ def start(system: str, count: int, mode: str, stack: ExitStack) -> tuple[list[Me
     pids, arguments = start_backend(system, stack)
     script = [str(PYTHON), str(HERE / "channel_worker.py"), mode]
     workers = [spawn(f"worker {n}", [*script, str(n), *arguments], stack) for n in range(count)]
-    pids += [worker.process.pid for worker in workers]
+    pids += [worker.pid for worker in workers]
     for worker in workers:
-        worker.line()
+        worker.read_line()
     return workers, pids
 
 

@@ -3,59 +3,35 @@
 from __future__ import annotations
 
 import json
-import select
 import shutil
+import signal
 import socket
-import subprocess
+import sys
 import tempfile
 import time
 from collections.abc import Iterator
-from contextlib import ExitStack, contextmanager, suppress
+from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 
 from systems import PROGRAMS, ROOT, System, environment
 
+sys.path.append(str(ROOT / "tests"))
+from lab import LOOPBACK, LabError, Namespace, Process, Route, isolate
+
 # Seconds without an answer or progress, after which a run fails. Enough for a busy machine.
 PATIENCE_S = 60.0
 
 
-class Failure(Exception):
+class Failure(LabError):
     """A run has no valid figures."""
 
 
-@dataclass(frozen=True)
-class Route:
-    """The IP address that processes bind, and the address at which others reach them."""
-
-    bind: str
-    advertise: str
-
-
-LOOPBACK = Route("127.0.0.1", "127.0.0.1")
-
-
-class Member:
-    def __init__(self, name: str, process: subprocess.Popen[str]) -> None:
-        self.name, self.process = name, process
-
-    def line(self, seconds: float = 0) -> str:
-        assert self.process.stdout
-        # The buffer is empty here, because a member prints one line for each command.
-        if not select.select([self.process.stdout], [], [], seconds + PATIENCE_S)[0]:
-            raise Failure(f"{self.name} does not answer")
-        line: str = self.process.stdout.readline()
-        if not line:
-            raise Failure(f"{self.name} has ended with status {self.process.wait()}")
-        return line.strip()
-
+class Member(Process):
     def call(self, *words: object, seconds: float = 0) -> list[int]:
         """Runs a command that is expected to take that many seconds."""
-        assert self.process.stdin
-        # If the member has ended, `line` reports its status.
-        with suppress(BrokenPipeError):
-            self.process.stdin.write(" ".join(map(str, words)) + "\n")
-        return [int(word) for word in self.line(seconds).split()]
+        answer = self.request(" ".join(map(str, words)), seconds + PATIENCE_S)
+        return [int(word) for word in answer.split()]
 
 
 @dataclass
@@ -65,6 +41,24 @@ class Cluster:
     readers: list[Member]
     # Those of the members and of the server.
     pids: list[int]
+
+
+@contextmanager
+def exit_on_failure() -> Iterator[None]:
+    """Ends a benchmark with a message if a run fails. SIGTERM ends the members and servers too."""
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
+    try:
+        yield
+    except LabError as failure:
+        sys.exit(f"FAILED: {failure}")
+
+
+def private_network() -> Namespace:
+    """Moves this process into a network namespace, whose counters see only the benchmark."""
+    namespace = isolate()
+    # Otherwise TCP would start each run with the RTT and the window of the previous run.
+    namespace.sysctl("net.ipv4.tcp_no_metrics_save", 1)
+    return namespace
 
 
 def server_program(name: str) -> str:
@@ -91,11 +85,6 @@ def server_command(name: str, host: str, port: int, scratch: Path) -> list[str]:
     return [server_program(name), "--config", str(scratch / "nats.conf")]
 
 
-def end(process: subprocess.Popen[str]) -> None:
-    process.kill()
-    process.communicate()
-
-
 def start_server(name: str, route: Route, scratch: Path, stack: ExitStack) -> tuple[int, str]:
     """Returns the process id and the address of a server that takes connections."""
     log = scratch / "server.log"
@@ -104,10 +93,9 @@ def start_server(name: str, route: Route, scratch: Path, stack: ExitStack) -> tu
     for _ in range(3):
         with socket.create_server((route.bind, 0)) as probe:
             port = probe.getsockname()[1]
-        with log.open("w") as output:
-            command = server_command(name, route.bind, port, scratch)
-            server = subprocess.Popen(command, stdout=output, stderr=output, text=True)
-        stack.callback(end, server)
+        log.write_text("")
+        command = server_command(name, route.bind, port, scratch)
+        server = stack.enter_context(Process(command, stdout=log, stderr=log))
         deadline = time.monotonic() + PATIENCE_S
         while server.poll() is None and time.monotonic() < deadline:
             if ready in log.read_text("utf-8"):
@@ -118,7 +106,7 @@ def start_server(name: str, route: Route, scratch: Path, stack: ExitStack) -> tu
 
 def check_library(member: Member, library: Path) -> None:
     """A comparison of two builds would be void if the loader preferred another file."""
-    if str(library) not in Path(f"/proc/{member.process.pid}/maps").read_text("utf-8"):
+    if str(library) not in Path(f"/proc/{member.pid}/maps").read_text("utf-8"):
         raise Failure(f"{member.name} has not loaded {library}")
 
 
@@ -136,18 +124,14 @@ def running(system: System, count: int, size: int, route: Route = LOOPBACK) -> I
 
         def start(name: str, address: str) -> Member:
             command = [*PROGRAMS[system.language], system.way, name, str(size), address]
-            pipe = subprocess.PIPE
-            process = subprocess.Popen(
-                command, stdin=pipe, stdout=pipe, env=variables, text=True, bufsize=1
-            )
-            stack.callback(end, process)
-            pids.append(process.pid)
-            return Member(name, process)
+            member = stack.enter_context(Member(command, name, env=variables))
+            pids.append(member.pid)
+            return member
 
         writer = start("m0", contact)
-        addresses = [writer.line()]
+        addresses = [writer.read_line()]
         readers = [start(f"m{number}", addresses[0]) for number in range(1, count)]
-        addresses += [reader.line() for reader in readers]
+        addresses += [reader.read_line() for reader in readers]
         if system.library:
             check_library(writer, system.library)
         for member in (writer, *readers):

@@ -4,18 +4,16 @@
 from __future__ import annotations
 
 import argparse
-import signal
 import statistics
-import sys
 import time
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import NamedTuple
 
-import links
 import systems
-from clusters import PATIENCE_S, Cluster, Failure, Member, running
+from clusters import PATIENCE_S, Cluster, Failure, Member, exit_on_failure, private_network, running
+from lab import delayed_link
 from measures import POLL_S, Usage, arrival_times
 from network import Result
 from rows import rounded
@@ -185,7 +183,7 @@ def compare(name: str, case: Case, options: argparse.Namespace) -> None:
         compared += [peer for peer in systems.PEERS if peer.name in servers]
     rounds: dict[str, list[list[float]]] = {system.name: [] for system in compared}
     for system in compared * options.rounds:
-        link = links.link(case.rtt_ms, 0, 0)
+        link = delayed_link(case.rtt_ms)
         with link as route, running(system, case.members, case.size, route) as cluster:
             rounds[system.name].append(measure(cluster, case, options.seconds))
     for system_name, results in rounds.items():
@@ -195,19 +193,14 @@ def compare(name: str, case: Case, options: argparse.Namespace) -> None:
 
 def main() -> None:
     options = parse()
-    # An exception ends the members and the server too.
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
     systems.build("Go")
     print("| Load | System | p50 (ms) | p99 (ms) | CPU time per delivery (µs) |")
     print("| --- | --- | ---: | ---: | ---: |")
-    try:
+    with exit_on_failure():
         if any(case.rtt_ms for case in options.cases.values()):
-            links.build()
-            links.isolate()
+            private_network()
         for name, case in options.cases.items():
             compare(name, case, options)
-    except Failure as failure:
-        raise SystemExit(f"FAILED: {failure}") from None
 
 
 if __name__ == "__main__":

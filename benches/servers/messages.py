@@ -4,7 +4,6 @@
 from __future__ import annotations
 
 import argparse
-import signal
 import statistics
 import sys
 from collections import defaultdict
@@ -12,9 +11,9 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import NamedTuple
 
-import links
 import systems
-from clusters import Cluster, Failure, Member, running
+from clusters import Cluster, Member, exit_on_failure, private_network, running
+from lab import delayed_link
 from measures import Load, arrival_times, burst
 from network import WARM_UP_VALUES, Result
 from rows import rounded
@@ -48,7 +47,7 @@ def paused(cluster: Cluster, load: Load) -> dict[str, float]:
     numbers = range(WARM_UP_VALUES, WARM_UP_VALUES + 2 * load.values)
     before = delivery_p99(writer, others, numbers[: load.values])
     for reader in cluster.readers[:PAUSED]:
-        reader.process.send_signal(signal.SIGSTOP)
+        reader.pause()
     during = delivery_p99(writer, others, numbers[load.values :])
     return {
         "none paused, p99 (ms)": before,
@@ -91,7 +90,7 @@ def parse() -> argparse.Namespace:
 def compare(case: Case, compared: list[systems.System], load: Load, rounds: int) -> None:
     results: dict[str, dict[str, list[float]]] = defaultdict(lambda: defaultdict(list))
     for system in compared * rounds:
-        link = links.link(case.rtt_ms, 0, 0)
+        link = delayed_link(case.rtt_ms)
         with link as route, running(system, case.readers + 1, load.size, route) as cluster:
             for reader in cluster.readers:
                 reader.call("serve")
@@ -106,19 +105,14 @@ def compare(case: Case, compared: list[systems.System], load: Load, rounds: int)
 
 def main() -> None:
     options = parse()
-    # An exception ends the members and the server too.
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
     load = Load(options.size, options.values, GAP_MS, options.burst, 0, idle_s=0, settle_s=0.5)
     nats = next(peer for peer in systems.PEERS if peer.name == "NATS")
     systems.build("Go")
-    links.build()
     print("| Measurement | Cluster Gossip | NATS | Ratio |\n| --- | ---: | ---: | ---: |")
-    try:
-        links.isolate()
+    with exit_on_failure():
+        private_network()
         for name in options.cases or CASES:
             compare(CASES[name], [*systems.ours([options.library]), nats], load, options.rounds)
-    except Failure as failure:
-        raise SystemExit(f"FAILED: {failure}") from None
 
 
 if __name__ == "__main__":

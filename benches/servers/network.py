@@ -5,17 +5,15 @@ from __future__ import annotations
 
 import argparse
 import math
-import signal
 import statistics
-import sys
 import time
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import NamedTuple
 
-import links
 import systems
-from clusters import Cluster, Failure, running
+from clusters import Cluster, Failure, exit_on_failure, private_network, running
+from lab import delayed_link, isolate
 from measures import arrival_times, write
 from rows import rounded
 from run import at_least
@@ -104,20 +102,20 @@ def latencies_ms(cluster: Cluster, numbers: range, gap_ms: int) -> list[float]:
 def measure(cluster: Cluster, values: int, gap_ms: int, result: Result) -> None:
     latencies_ms(cluster, range(WARM_UP_VALUES), gap_ms)
     time.sleep(gap_ms / 1000)
-    before = links.traffic()
+    before = isolate().sent()
     numbers = range(WARM_UP_VALUES, WARM_UP_VALUES + values)
     result.latencies_ms += latencies_ms(cluster, numbers, gap_ms)
-    after = links.traffic()
+    after = isolate().sent()
     result.sent_bytes += after[0] - before[0]
     result.sent_packets += after[1] - before[1]
-    if links.ip_fragments():
+    if isolate().counter("Ip", "FragCreates"):
         raise Failure(f"{cluster.system} has caused IP fragmentation")
 
 
 def compare(case: Case, compared: list[systems.System], options: argparse.Namespace) -> None:
     results = {system: Result() for system in compared}
     for system in compared * options.rounds:
-        link = links.link(case.rtt_ms, case.loss_percent, options.mbit)
+        link = delayed_link(case.rtt_ms, case.loss_percent, options.mbit)
         with link as route, running(system, case.members, case.size, route) as cluster:
             measure(cluster, options.values, options.gap, results[system])
     server = next(result for system, result in results.items() if not system.library)
@@ -131,22 +129,17 @@ def compare(case: Case, compared: list[systems.System], options: argparse.Namesp
 
 def main() -> None:
     options = parse()
-    # An exception ends the members and the server too.
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
     servers = [peer for peer in systems.PEERS if peer.name in (options.server or ("Redis", "NATS"))]
     systems.build("Go")
-    links.build()
     print(
         "| RTT (ms) | Members | Value (B) | Loss (%) | System | p50 (ms) | p99 (ms) "
         f"| p50 / {servers[0].name} | Bytes / minimum | Packets per delivery |"
     )
     print("| ---: " * 4 + "| --- " + "| ---: " * 5 + "|")
-    try:
-        links.isolate()
+    with exit_on_failure():
+        private_network()
         for case in options.cases or CASES:
             compare(case, [*systems.ours(options.library), *servers], options)
-    except Failure as failure:
-        raise SystemExit(f"FAILED: {failure}") from None
 
 
 if __name__ == "__main__":

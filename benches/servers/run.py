@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import argparse
 import json
-import signal
 import sys
 from collections.abc import Callable
 from dataclasses import asdict
@@ -16,7 +15,8 @@ from itertools import groupby
 from pathlib import Path
 
 import systems
-from clusters import Failure, running
+from clusters import Failure, exit_on_failure, running
+from lab import LabError
 from measures import MEASURES, Load
 from rows import GROUPS, Run, plan, rounded, summary, table
 
@@ -79,8 +79,8 @@ def measure(runs: list[Run], load: Load, rounds: int) -> dict[Run, list[dict[str
             try:
                 with running(run.system, run.members, load.size) as cluster:
                     figures = MEASURES[run.measure](cluster, load)
-            except Failure as failure:
-                raise SystemExit(f"FAILED: {name}: {failure}") from None
+            except LabError as failure:
+                raise Failure(f"{name}: {failure}") from None
             results[run].append(figures)
             shown = ", ".join(f"{figure} {rounded(value)}" for figure, value in figures.items())
             print(f"{name}: {shown}", file=sys.stderr)
@@ -89,8 +89,6 @@ def measure(runs: list[Run], load: Load, rounds: int) -> dict[Run, list[dict[str
 
 def main() -> None:
     options = parse()
-    # An exception ends the members and the server too.
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
     counts = (options.size, options.values, options.gap, options.keys, options.reads)
     load = Load(*counts, idle_s=options.idle / 1000, settle_s=options.settle / 1000)
     builds = systems.ours(options.library)
@@ -103,7 +101,8 @@ def main() -> None:
     runs = list(dict.fromkeys(run for row in rows for run in row.runs))
     for language in dict.fromkeys(run.system.language for run in runs):
         systems.build(language)
-    results = measure(runs, load, options.rounds)
+    with exit_on_failure():
+        results = measure(runs, load, options.rounds)
     summaries = [summary(row, results) for row in rows]
     parts = groupby(summaries, lambda row: row["group"] == "languages")
     print("\n\n".join(table(list(part)) for _, part in parts))

@@ -18,10 +18,10 @@ def measure(system: str, workers: int, messages: int) -> Iterator[tuple[str, Fig
         pids, arguments = start_backend(system, stack)
         command = [*NODE, str(HERE / "socketio_server.mjs"), *arguments]
         servers = [spawn(f"server {number}", command, stack) for number in range(workers)]
-        pids += [server.process.pid for server in servers]
-        ports = [server.line() for server in servers]
+        pids += [server.pid for server in servers]
+        ports = [server.read_line() for server in servers]
         clients = spawn("clients", [*NODE, str(HERE / "socketio_clients.mjs"), *ports], stack)
-        clients.line()
+        clients.read_line()
 
         def run(workload: str, count: int, size: int = 100, gap_ms: int = 0) -> Figures:
             return cost(pids, count, lambda: clients.call(workload, count, size, gap_ms)[0])
