@@ -7,17 +7,27 @@ import os
 import runpy
 import subprocess
 import sys
+from collections.abc import Iterator
+from contextlib import contextmanager
 from dataclasses import replace
 from pathlib import Path
 
 import pytest
 from adapters import ADAPTERS, APPS, NODE, ROOT
 from clients import TIMEOUT
-from harness import Service
+from cluster_gossip import Node
+from harness import Service, Worker
+from support.waiting import until
 from test_delivery import assert_connected, numbers
+from test_signalr import PLAIN
 
 sys.path.append(str(ROOT / "tests/compat"))
 from checkout import TODAY, Checkout, build, missing_history, releases_with
+
+# The releases with message_grace, whose adapters also have the extended message formats.
+since_grace = pytest.mark.parametrize(
+    "old", releases_with("gossip_listeners_with_grace"), ids=lambda it: it.name, indirect=True
+)
 
 
 @pytest.fixture(scope="module", params=releases_with("gossip_send"), ids=lambda it: it.name)
@@ -69,22 +79,73 @@ def test_clients_of_both_versions_hear_each_other(service: Service, released: Se
 def test_signalr_commands(service: Service, released: Service, first: str) -> None:
     order = (released, service, service) if first == "old" else (service, released, released)
     workers = [each.run("serve", suspicion_stalled="1h") for each in order]
-    servers = json.dumps([{"port": worker.port, "pid": worker.process.pid} for worker in workers])
+    servers = json.dumps([{"port": worker.port, "pid": worker.pid} for worker in workers])
     # The release's cases, because its application may lack what newer cases call.
     cases = Path(released.adapter.command[-1]).parents[2] / "tests/backplanes/signalr_cases.mjs"
     subprocess.run([*NODE, cases, servers], check=True, timeout=3 * TIMEOUT)
 
 
+def drive(name: str, versions: tuple[Checkout, Checkout], mode: str, folder: Path) -> None:
+    """Runs an adapter's peer program in `mode` with one version, against a peer of the other."""
+    with Service(ADAPTERS[name], folder) as cluster:
+        peers = []
+        for label, version in zip(("driver", "server"), versions):
+            command = {
+                "channels": [sys.executable, APPS / "channels_peer.py"],
+                "node-socketio": [*NODE, APPS / "socketio_peer.mjs", version.root],
+                "python-socketio-threading": [sys.executable, APPS / "socketio_peer.py"],
+            }[name]
+            peers.append(service_of(version, command, cluster, folder / label))
+        line = peers[1].run("serve").read_line()
+        assert peers[0].run(mode, line).wait(TIMEOUT) == 0
+
+
 @pytest.mark.parametrize("name", ["channels", "node-socketio"])
 @pytest.mark.parametrize("driver", ["old", "new"])
 def test_commands(old: Checkout, name: str, driver: str, tmp_path: Path) -> None:
-    with Service(ADAPTERS[name], tmp_path) as cluster:
-        peers = {}
-        for label, version in {"old": old, "new": TODAY}.items():
-            command = [*NODE, APPS / "socketio_peer.mjs", version.root]
-            if name == "channels":
-                command = [sys.executable, APPS / "channels_peer.py"]
-            peers[label == driver] = service_of(version, command, cluster, tmp_path / label)
-        line = peers[False].run("serve").process.stdout.readline().decode().strip()
-        assert line, "the serving process has ended"
-        assert peers[True].run("drive", line).process.wait(TIMEOUT) == 0
+    drive(name, (old, TODAY) if driver == "old" else (TODAY, old), "drive", tmp_path)
+
+
+@since_grace
+@pytest.mark.parametrize("name", ["node-socketio", "python-socketio-threading"])
+@pytest.mark.parametrize("driver", ["old", "new"])
+def test_extended_formats(old: Checkout, name: str, driver: str, tmp_path: Path) -> None:
+    drive(name, (old, TODAY) if driver == "old" else (TODAY, old), "extended", tmp_path)
+
+
+@contextmanager
+def paused_until_dead(worker: Worker, witness: Node, topic: str) -> Iterator[None]:
+    until("both workers listen", lambda: len(witness.listeners(topic)) == 2)
+    # A join just before an outage causes a gap, because the other side may have missed it.
+    until("the joins have settled", lambda: min(it.status_age for it in witness.members()) > 3)
+    worker.pause()
+    until("the worker is dead", lambda: len(witness.listeners(topic)) == 1)
+    yield
+    worker.resume()
+
+
+@since_grace
+@pytest.mark.parametrize("paused", ["old", "new"])
+def test_group_changes_survive_an_outage(service: Service, released: Service, paused: str) -> None:
+    sending, pausing = (service, released) if paused == "old" else (released, service)
+    is_signalr = service.adapter is ADAPTERS["signalr"]
+    # Otherwise SignalR's group changes would return only after the outage.
+    command = ["serve", PLAIN] if is_signalr else ["serve"]
+    near = sending.connect(sending.run(*command, suspicion_stalled="5s"))
+    worker = pausing.run(*command, suspicion_stalled="5s")
+    far = pausing.connect(worker)
+    assert_connected(near, far)
+    far.call("join", "room")
+    far.call("tellId" if is_signalr else "identify")
+    (identity,) = far.take()
+    membership = (identity, "room") if is_signalr else ("room", identity)
+
+    witness = Node(cluster=service.cluster, backplane=True, suspicion_stalled="5s")
+    with witness, paused_until_dead(worker, witness, service.adapter.topic):
+        near.call("say", "room", "member")
+        near.call("remove", *membership)
+        near.call("say", "room", "secret")
+        near.call("add", *membership)
+        near.call("say", "room", "member again")
+        near.call("say", "all", "end")
+    assert far.take_until("end") == ["member", "member again"]

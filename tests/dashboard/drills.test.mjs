@@ -371,9 +371,12 @@ describe("drills", { concurrency: 4 }, () => {
   });
 
   drill("unfinished upgrade", async (lab, [a]) => {
-    const released = inRepository("build/releases/2b1cfa6/cluster-gossip");
-    lab.spawn(released, ["-a", a.address, "-o", "bind=127.0.0.1:0", "-o", "name=old", "agent"]);
-    await lab.shows(".finding", "different versions", /noticeold on 0\.2/);
+    const options = ["-a", a.address, "-o", "bind=127.0.0.1:0"];
+    for (const [name, commit] of Object.entries({ older: "2b1cfa6", old: "d1392bd" })) {
+      const released = inRepository(`build/releases/${commit}/cluster-gossip`);
+      lab.spawn(released, [...options, "-o", `name=${name}`, "agent"]);
+    }
+    await lab.shows(".finding", "different versions", /older on 0\.2/, /old on 0\.3/);
   });
 
   drill("ban", async (lab, [a, b]) => {

@@ -1,7 +1,7 @@
 // Uses each command of the Socket.IO adapter in the checkout ROOT: socketio_peer.mjs ROOT MODE
 //
 // `serve` runs a server with one client, and prints a line. `drive` controls that client from a
-// second server, and exits.
+// second server, and exits. `extended` does so with the replies that need the extended format.
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { createServer } from "node:http";
@@ -31,6 +31,8 @@ async function serve() {
   const client = connect(`http://127.0.0.1:${http.address().port}`, { transports: ["websocket"] });
   rememberNotes(client);
   rememberNotes(io);
+  io.on("nothing", (ack) => ack());
+  io.on("repeat", (count, ack) => ack("x".repeat(count)));
   await once(client, "connect");
   console.log("ready");
 }
@@ -57,4 +59,13 @@ async function drive() {
   process.exit();
 }
 
-await { serve, drive }[mode]();
+async function extended() {
+  await waitUntil(async () => (await io.fetchSockets()).length === 1);
+  assert.deepEqual(await io.serverSideEmitWithAck("nothing"), [undefined]);
+  // More than one message holds, so the reply is fetched in pages.
+  const [large] = await io.serverSideEmitWithAck("repeat", 5 << 20);
+  assert(large === "x".repeat(5 << 20));
+  process.exit();
+}
+
+await { serve, drive, extended }[mode]();
