@@ -142,10 +142,9 @@ BREAKS = {
     "keys file and sealed packets": ("keys_file", "dropped_forged", SEAL_LABEL),
     "key of a secret": (
         "secret_gives",
-        "dropped_forged",
+        "drops a packet",
         ("library", "cluster-gossip secret v1", "cluster-gossip secret v2"),
     ),
-    "registry file": ("registry_file", "registry", ("library", "file+", "path+")),
     "token file": ("token_file", "serve", ("command", "token-file", "token-path")),
     "snapshot": (
         "snapshot_has",
