@@ -10,46 +10,22 @@ import (
 	cg "github.com/cluster-gossip/cluster-gossip/bindings/go"
 )
 
-// appended takes changes until count entries of a journal have come.
-func appended(t *testing.T, from *cg.Subscription, count int) []cg.Entry {
-	t.Helper()
-	var found []cg.Entry
-	for len(found) < count {
-		for _, change := range collect(t, from, 1) {
-			if change.Kind == cg.KindAppended {
-				found = append(found, change.Entry)
-			}
-		}
-	}
-	return found
-}
-
-func TestJournalIsFollowedAcrossNodes(t *testing.T) {
-	writer, reader := pair(t)
-	var positions []uint64
-	for _, value := range []cg.Value{cg.Text("a"), cg.Int(2), cg.Bytes("c")} {
-		position, err := writer.Append("log", value, 2)
-		must(t, err)
-		positions = append(positions, position)
-	}
-	entries, err := writer.ReadJournal("writer", "log", 0, 10)
+func TestJournalPositionsAndErrors(t *testing.T) {
+	writer := open(t, cg.Config{"id": "writer"})
+	first, err := writer.Append("log", cg.Text("a"), 0)
 	must(t, err)
-	if len(entries) != 2 || !entries[0].Gap || entries[1].Gap || entries[1].Seq != positions[2] {
-		t.Errorf("the newest two after a gap, not %+v", entries)
+	second, err := writer.Append("log", cg.Text("b"), 0)
+	must(t, err)
+	entries, err := writer.ReadJournal("writer", "log", first, 10)
+	if err != nil || len(entries) != 1 || entries[0].Seq != second {
+		t.Errorf("the entries after the first are %+v: %v", entries, err)
 	}
-	feed, err := reader.Follow("log", map[string]uint64{"writer": positions[1]})
+	feed, err := writer.Follow("log", map[string]uint64{"writer": first})
 	must(t, err)
 	defer feed.Close()
-	if got := appended(t, feed, 1)[0]; !cg.Equal(got.Value, cg.Bytes("c")) || got.Gap {
-		t.Errorf("the entry behind the position, not %+v", got)
+	if change := collect(t, feed, 1)[0]; change.Seq != second {
+		t.Errorf("the follower starts with %+v", change)
 	}
-	_, err = writer.Append("log", cg.Float(0.5), 0)
-	must(t, err)
-	if got := appended(t, feed, 1)[0]; !cg.Equal(got.Value, cg.Float(0.5)) {
-		t.Errorf("the next entry, not %+v", got)
-	}
-	must(t, writer.DeleteJournal("log"))
-	fails(t, "a second delete", writer.DeleteJournal("log"), cg.ErrNotFound)
 	_, err = writer.Append("log", cg.Int(1), -1)
 	fails(t, "a negative bound", err, cg.ErrInvalidArgument)
 	_, err = writer.ReadJournal("writer", "log", 0, -1)
@@ -75,39 +51,8 @@ func TestJSONReadsAsMap(t *testing.T) {
 	fails(t, "half an object", err, cg.ErrInvalidArgument)
 }
 
-func TestMergedValuesChangeWithMembers(t *testing.T) {
-	writer, reader := pair(t)
-	set(t, writer, "free", cg.Int(3))
-	results, err := writer.MergedChanges("free", cg.MergeSum)
-	must(t, err)
-	defer results.Close()
-	next := func() cg.Value {
-		for {
-			for _, change := range collect(t, results, 1) {
-				if change.Kind == cg.KindMerged {
-					return change.Value
-				}
-			}
-		}
-	}
-	if got := next(); got != cg.Int(3) {
-		t.Errorf("one value: %v", got)
-	}
-	set(t, reader, "free", cg.Int(4))
-	if got := next(); got != cg.Int(7) {
-		t.Errorf("two values: %v", got)
-	}
-	if got, err := writer.Merged("free", cg.MergeMax); err != nil || got != cg.Int(4) {
-		t.Errorf("the highest: %v, %v", got, err)
-	}
-	must(t, reader.Close())
-	if got := next(); got != cg.Int(3) {
-		t.Errorf("without the member that has left: %v", got)
-	}
-	if got, err := writer.Merged("none", cg.MergeMax); err != nil || got != nil {
-		t.Errorf("no value: %v, %v", got, err)
-	}
-	_, err = writer.Merged("free", 0)
+func TestMergedRejectsAnUnknownMerge(t *testing.T) {
+	_, err := open(t, nil).Merged("free", 0)
 	fails(t, "no way to merge", err, cg.ErrInvalidArgument)
 	if strings.Contains(err.Error(), "member id") {
 		t.Errorf("the error names an argument that there is not: %v", err)

@@ -1,7 +1,6 @@
 package clustergossip_test
 
 import (
-	"fmt"
 	"net"
 	"strings"
 	"testing"
@@ -55,43 +54,12 @@ func ownerIDs(t *testing.T, node *cg.Node, key string, options ...cg.OwnerOption
 	return ids
 }
 
-func TestOwnersAreThoseOfRendezvousHashing(t *testing.T) {
-	nodes := synced(t, cg.Config{"id": "web-0"}, cg.Config{"id": "web-1"}, cg.Config{"id": "web-2"})
-	// The answers of dgryski/go-rendezvous.
-	for job, owner := range []int{2, 0, 1, 2, 0, 0} {
-		key := fmt.Sprint("job-", job)
-		for at, node := range nodes {
-			if ids := ownerIDs(t, node, key); len(ids) != 1 || ids[0] != nodes[owner].ID() {
-				t.Errorf("%s gives %s to %v", node.ID(), key, ids)
-			}
-			if owns, err := node.Owns(key); err != nil || owns != (at == owner) {
-				t.Errorf("%s owns %s: %v, %v", node.ID(), key, owns, err)
-			}
-		}
-	}
-	for _, key := range []string{"job-0", "", "\xff\x00\x01"} {
-		ranking := ownerIDs(t, nodes[0], key, cg.Replicas(9))
-		for _, node := range nodes {
-			place, err := node.OwnerPlace(key, cg.Replicas(3))
-			if err != nil || len(ranking) != 3 || place == 0 || ranking[place-1] != node.ID() {
-				t.Errorf("%s has place %d in %v: %v", node.ID(), place, ranking, err)
-			}
-		}
-	}
-}
-
-func TestOwnersFollowTagsAndZones(t *testing.T) {
-	node := synced(t, cg.Config{"id": "a", "zone": "east", "tags": "role=cache"},
-		cg.Config{"id": "b", "zone": "east"}, cg.Config{"id": "c", "zone": "west"})[0]
-	for job := range 30 {
-		key := fmt.Sprint("job-", job)
-		if ids := ownerIDs(t, node, key, cg.Tagged("role=cache"), cg.Replicas(2)); len(ids) != 1 ||
-			ids[0] != "a" {
-			t.Errorf("the tagged owners of %s are %v", key, ids)
-		}
-		ids := ownerIDs(t, node, key, cg.OverZones(), cg.Replicas(2))
-		if len(ids) != 2 || ids[0] != "c" && ids[1] != "c" {
-			t.Errorf("the owners of %s over zones are %v", key, ids)
+func TestOwnersTakeAnyBytesAsKey(t *testing.T) {
+	node := synced(t, cg.Config{"id": "only"})[0]
+	for _, key := range []string{"", "\xff\x00\x01"} {
+		place, err := node.OwnerPlace(key)
+		if ids := ownerIDs(t, node, key); err != nil || place != 1 || len(ids) != 1 {
+			t.Errorf("%q has the owners %v, and the place %d: %v", key, ids, place, err)
 		}
 	}
 }

@@ -1,7 +1,6 @@
 package clustergossip_test
 
 import (
-	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -27,33 +26,6 @@ func shared(t *testing.T, node *cg.Node, key string) cg.Entry {
 	return entry
 }
 
-func TestSharedValuesOutliveTheirWriter(t *testing.T) {
-	nodes := synced(t, cg.Config{"id": "reader"}, cg.Config{"id": "writer"})
-	values := []cg.Value{cg.Bytes{0, 1}, cg.Bytes(nil), cg.Text("é"), cg.Bool(true), cg.Int(-7),
-		cg.Float(0.5), cg.JSON(`{"a":1}`), cg.Message{TypeURL: "a/b.C", Bytes: []byte{8, 1}}}
-	for at, value := range values {
-		share(t, nodes[1], fmt.Sprint("flags/", at), value)
-	}
-	share(t, nodes[1], "other", cg.Int(1))
-	set(t, nodes[0], "flags/own", cg.Int(1))
-	must(t, nodes[1].Close())
-	entries, err := nodes[0].SharedEntries("flags/")
-	if err != nil || len(entries) != len(values) {
-		t.Fatalf("the entries are %v: %v", entries, err)
-	}
-	for at, entry := range entries {
-		if !cg.Equal(entry.Value, values[at]) || entry.Member != "writer" ||
-			!cg.Equal(shared(t, nodes[0], entry.Key).Value, values[at]) {
-			t.Errorf("%v is read as %v", values[at], entry)
-		}
-	}
-	_, err = nodes[0].Unshare("other")
-	must(t, err)
-	if entry := shared(t, nodes[0], "other"); entry.Value != nil {
-		t.Errorf("%v is left", entry)
-	}
-}
-
 func TestShareTakesTheOptionsOfSet(t *testing.T) {
 	node := open(t, nil)
 	share(t, node, "same", cg.Int(1))
@@ -67,39 +39,21 @@ func TestShareTakesTheOptionsOfSet(t *testing.T) {
 	until(t, "it expires", func() bool { return shared(t, node, "brief").Value == nil })
 }
 
-func TestSharedViewHasOneRowForEachKey(t *testing.T) {
-	nodes := synced(t, cg.Config{"id": "a"}, cg.Config{"id": "b"})
-	share(t, nodes[0], "flags/x", cg.Int(1))
-	share(t, nodes[0], "other", cg.Int(1))
-	calls := make(chan cg.Change, 9)
-	report := func(change cg.Change) { calls <- change }
-	view, err := nodes[0].ViewShared("flags/",
-		cg.ViewHandlers{Added: report, Changed: report, Removed: report})
+func TestSharedViewIsReadByKey(t *testing.T) {
+	node := open(t, nil)
+	share(t, node, "flags/x", cg.Int(1))
+	share(t, node, "other", cg.Int(1))
+	view, err := node.ViewShared("flags/", cg.ViewHandlers{})
 	must(t, err)
-	defer view.Close()
-	expect := func(step cg.ViewChange, value cg.Value, rows int) {
-		t.Helper()
-		change := receive(t, calls)
-		if change.View() != step || change.Key != "flags/x" || change.Value != value {
-			t.Errorf("%v of %v, not %v of %v", change.View(), change.Entry, step, value)
-		}
-		if all, err := view.Snapshot(); err != nil || len(all) != rows ||
-			rows > 0 && all["flags/x"].Value != value {
-			t.Errorf("the view has %v: %v", all, err)
+	all, err := view.Snapshot()
+	if err != nil || len(all) != 1 || all["flags/x"].Value != cg.Int(1) {
+		t.Errorf("the view has %v: %v", all, err)
+	}
+	for key, wanted := range map[string]bool{"flags/x": true, "other": false} {
+		if _, found, err := view.Get(key); found != wanted || err != nil {
+			t.Errorf("%s is found: %v, %v", key, found, err)
 		}
 	}
-	expect(cg.ViewAdded, cg.Int(1), 1)
-	share(t, nodes[1], "flags/x", cg.Int(2))
-	expect(cg.ViewChanged, cg.Int(2), 1)
-	if entry, _, err := view.Get("flags/x"); err != nil || entry.Member != "b" {
-		t.Errorf("the row is %v: %v", entry, err)
-	}
-	if _, found, err := view.Get("other"); found || err != nil {
-		t.Errorf("the view has a key without its prefix: %v", err)
-	}
-	_, err = nodes[1].Unshare("flags/x")
-	must(t, err)
-	expect(cg.ViewRemoved, cg.Int(2), 0)
 }
 
 func TestSharedFilterLeavesOutEntriesOfMembers(t *testing.T) {

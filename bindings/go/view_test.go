@@ -71,28 +71,11 @@ func TestViewOfPrefixHasOnlyWhatItLists(t *testing.T) {
 	}
 }
 
-func TestViewHandlersFollowEntryAndOwner(t *testing.T) {
-	writer, reader := pair(t)
-	must(t, writer.WaitHeld(patient(t), set(t, writer, "address", cg.Text("first")), cg.HeldByAll()))
-	added, changed, removed := make(chan cg.Change), make(chan cg.Change), make(chan cg.Change)
-	view, err := reader.View("address", cg.ViewHandlers{
-		Added:   func(change cg.Change) { added <- change },
-		Changed: func(change cg.Change) { changed <- change },
-		Removed: func(change cg.Change) { removed <- change },
-	})
+func TestViewEndsWithItsNode(t *testing.T) {
+	node := open(t, nil)
+	view, err := node.View("address", cg.ViewHandlers{Added: func(cg.Change) {}})
 	must(t, err)
-	expect := func(calls chan cg.Change, step cg.ViewChange, value cg.Text) {
-		t.Helper()
-		if change := receive(t, calls); change.View() != step || change.Value != value {
-			t.Fatalf("%v %v, not %v %v", change.View(), change.Value, step, value)
-		}
-	}
-	expect(added, cg.ViewAdded, "first")
-	set(t, writer, "address", cg.Text("second"))
-	expect(changed, cg.ViewChanged, "second")
-	must(t, writer.Close())
-	expect(removed, cg.ViewRemoved, "second")
-	must(t, reader.Close())
+	must(t, node.Close())
 	<-view.Done()
 }
 

@@ -247,23 +247,6 @@ fn waker_that_polls_at_once_cannot_wait_for_a_close() {
 }
 
 #[test]
-fn fold_reports_each_new_result() {
-    let config = Config::new().cluster("fold").bind("127.0.0.1:0");
-    let first = Node::open(&config).unwrap();
-    let second = Node::open(&config.seeds([first.address().unwrap()])).unwrap();
-    first.set("name", "a").unwrap();
-    let (sender, results) = std::sync::mpsc::channel();
-    let _fold = first.on_fold("name", |all| all.len(), move |n| _ = sender.send(*n)).unwrap();
-    let next = || results.recv_timeout(Duration::from_secs(60)).unwrap();
-    assert_eq!(next(), 1);
-    first.set("name", "b").unwrap();
-    second.set("name", "c").unwrap();
-    assert_eq!(next(), 2);
-    first.ban(second.id()).unwrap();
-    assert_eq!(next(), 1);
-}
-
-#[test]
 fn member_that_has_banned_the_owner_is_no_holder() {
     // The ban races with the write, which fails if the ban is first.
     for _ in 0..20 {

@@ -38,18 +38,6 @@ fn next(changes: &mut Changes) {
 }
 
 #[test]
-fn formula_is_frozen() {
-    let nodes = cluster(["web-0", "web-1", "web-2"].map(config));
-    for (job, owner) in [2, 0, 1, 2, 0, 0].into_iter().enumerate() {
-        let key = format!("job-{job}");
-        for (at, node) in nodes.iter().enumerate() {
-            assert_eq!(node.owners(&key, 1).unwrap()[0].id(), nodes[owner].id());
-            assert_eq!(node.owns(&key).unwrap(), at == owner);
-        }
-    }
-}
-
-#[test]
 fn keys_follow_the_weights_and_only_those_of_a_draining_member_move() {
     let nodes = cluster((1..=4).map(|weight| config(&format!("w{weight}")).weight(weight)));
     let one = OwnerOptions::new();

@@ -766,51 +766,6 @@ TEST(json_is_read_as_its_text) {
     CHECK_STATUS(node.try_set("limits", cg::json{"{"}).status(), GOSSIP_ERR_INVALID_ARGUMENT);
 }
 
-TEST(merged_value_is_reported_with_each_change) {
-    OPEN(node, "merged");
-    CHECK(node.try_set("free", 3));
-    auto queue = cg::queue::try_create();
-    CHECK(queue);
-    const auto merged = node.try_subscribe_merged("free", cg::merge::sum, *queue);
-    CHECK(merged);
-    CHECK(next_value(*queue, cg::event_kind::merged) == cg::value(std::int64_t{3}));
-    CHECK(node.try_erase("free"));
-    CHECK(next_value(*queue, cg::event_kind::merged) == cg::value());
-    CHECK(!*node.try_merged("free", cg::merge::max));
-}
-
-TEST(fold_reports_each_new_result) {
-    OPEN(node, "fold");
-    CHECK(node.try_set("name", "a"));
-    std::atomic<std::size_t> digits{0};  // one for each result
-    const auto fold = node.try_on_fold(
-        "name", [](const cg::entries &all) noexcept { return all.size(); },
-        [&](std::size_t count) noexcept { digits = digits * 10 + count; });
-    CHECK(fold);
-    CHECK(UNTIL(digits == 1));
-    CHECK(node.try_set("name", "b"));
-    CHECK(node.try_erase("name"));
-    CHECK(UNTIL(digits == 10));
-}
-
-TEST(fold_waits_until_the_node_is_synced) {
-    const auto stranger = cg::node::try_open({{"cluster", "another"}, {"bind", "127.0.0.1:0"}});
-    CHECK(stranger);
-    OPEN(old, "old");
-    OPEN(late, "late", *stranger->try_address());
-    CHECK(old.try_set("name", "a") && late.try_set("name", "b"));
-    std::atomic<std::size_t> digits{0};  // one for each call
-    const auto note = [&](std::size_t digit) noexcept { digits = digits * 10 + digit; };
-    const auto fold =
-        late.try_on_fold("name", [](const cg::entries &all) noexcept { return all.size(); }, note);
-    // Callbacks run in order, so the fold has had its turn when this one is called.
-    const auto behind = late.try_subscribe(cg::filter(cg::event_kind::entries).key("no").initial(),
-                                           [&](const cg::event &) noexcept { note(9); });
-    CHECK(fold && behind && UNTIL(digits == 9));
-    CHECK(late.try_reconfigure("seeds", *old.try_address()));
-    CHECK(UNTIL(digits == 92));
-}
-
 TEST(view_is_current_at_once_and_has_only_what_it_lists) {
     OPEN(node, "me");
     CHECK(node.try_set("port:a", 1) && node.try_set("other", 2) && node.try_ban("somebody"));
@@ -831,23 +786,10 @@ TEST(view_is_current_at_once_and_has_only_what_it_lists) {
     CHECK_STATUS(one->try_find("me").status(), GOSSIP_ERR_CLOSED);
 }
 
-TEST(view_handlers_follow_entry_and_owner) {
-    std::atomic<std::int64_t> added{0}, changed{0}, removed{0};
-    const auto store = [](std::atomic<std::int64_t> &to) {
-        return [&to](const cg::event &event) { to = event.entry()->integer().value_or(-1); };
-    };
-    OPEN(reader, "reader");
-    OPEN(owner, "owner", *reader.try_address());
-    CHECK(owner.try_set("port", 1));
-    CHECK(UNTIL(!reader.try_get("port")->empty()));
-    auto view = reader.try_view("port", {store(added), store(changed), store(removed)});
+TEST(view_handlers_can_be_unsubscribed) {
+    OPEN(node, "me");
+    auto view = node.try_view("port", {[](const cg::event &) {}, {}, {}});
     CHECK(view);
-    CHECK(UNTIL(added == 1));
-    CHECK(owner.try_set("port", 2));
-    CHECK(UNTIL(changed == 2));
-    CHECK(owner.try_close());
-    CHECK(UNTIL(removed == 2));
-    CHECK(added == 1 && view->try_snapshot()->empty());
     CHECK(view->try_unsubscribe());
 }
 
@@ -1038,11 +980,8 @@ int main() {
     if (check_child_may_allocate()) RUN(a_forked_child_may_destroy_what_it_inherited);
     RUN(journal_is_followed_behind_a_position);
     RUN(json_is_read_as_its_text);
-    RUN(merged_value_is_reported_with_each_change);
-    RUN(fold_reports_each_new_result);
-    RUN(fold_waits_until_the_node_is_synced);
     RUN(view_is_current_at_once_and_has_only_what_it_lists);
-    RUN(view_handlers_follow_entry_and_owner);
+    RUN(view_handlers_can_be_unsubscribed);
     RUN(messages_are_read_as_their_type);
 #if CLUSTER_GOSSIP_EXCEPTIONS
     RUN(throwing_forms_throw_the_same_errors);

@@ -157,21 +157,6 @@ TEST(initial_gives_what_exists_then_the_mark_then_changes) {
     CHECK_OK(gossip_queue_free(queue));
 }
 
-TEST(initial_of_nothing_is_the_mark_alone) {
-    const gossip_node node = open_node("events", NULL, NULL);
-    gossip_queue queue = {0};
-    gossip_events *events;
-    CHECK_STILL();
-    CHECK_OK(gossip_queue_new(0, &queue));
-    subscribe(node, GOSSIP_EVENTS_ENTRIES, "none", GOSSIP_SUB_INITIAL, queue, 0);
-    events = take(queue, 10, PATIENCE_MS);
-    CHECK_EQ(gossip_events_len(events), 1);
-    CHECK_EQ(gossip_event_kind(gossip_events_at(events, 0)), GOSSIP_EVENT_INITIAL_DONE);
-    gossip_events_free(events);
-    CHECK_OK(gossip_close(node));
-    CHECK_OK(gossip_queue_free(queue));
-}
-
 TEST(filters_choose_by_kind_member_and_key) {
     char seed[128];
     gossip_node a, b;
@@ -224,21 +209,6 @@ TEST(filters_choose_by_kind_member_and_key) {
     gossip_events_free(events);
     CHECK_OK(gossip_close(b));
     CHECK_OK(gossip_close(a));
-    CHECK_OK(gossip_queue_free(queue));
-}
-
-TEST(an_expired_entry_is_told_as_deleted) {
-    const gossip_node node = open_node("events", NULL, NULL);
-    gossip_queue queue = {0};
-    gossip_events *events;
-    CHECK_STILL();
-    CHECK_OK(gossip_queue_new(0, &queue));
-    subscribe(node, GOSSIP_EVENTS_ENTRIES, "t:1", 0, queue, 0);
-    CHECK_OK(gossip_set_with(node, "t:1", GOSSIP_NUL, "", "x", 1, 50, 0, NULL, NULL, 0));
-    events = take_kind(queue, GOSSIP_EVENT_ENTRY_DELETED, 0);
-    CHECK(events != NULL);
-    gossip_events_free(events);
-    CHECK_OK(gossip_close(node));
     CHECK_OK(gossip_queue_free(queue));
 }
 
@@ -705,9 +675,7 @@ TEST(what_is_beyond_a_limit_is_told_with_member_key_and_reason) {
 int main(void) {
     RUN(a_million_sets_of_100_keys_are_100_events_for_a_sleeper);
     RUN(initial_gives_what_exists_then_the_mark_then_changes);
-    RUN(initial_of_nothing_is_the_mark_alone);
     RUN(filters_choose_by_kind_member_and_key);
-    RUN(an_expired_entry_is_told_as_deleted);
     RUN(changes_of_a_key_come_in_order_once_and_get_is_as_new);
 #ifdef __linux__
     RUN(the_fd_is_readable_as_long_as_there_is_something);

@@ -48,22 +48,13 @@ bool fails(const cg::result<T> &found, gossip_status status, std::string_view wo
     return found.status() == status && found.error().message().find(words) != words.npos;
 }
 
-TEST(owners_take_text_bytes_and_options) {
+TEST(owners_take_text_and_bytes) {
     auto a = open("web-0"), b = join(a, "web-1"), c = join(a, "web-2");
     CHECK(*a.try_wait_for_members(3, patience));
     CHECK(ids(a.try_owners("job-0")) == "web-2 ");
     CHECK(ids(a.try_owners(std::string("job-0"), 9)) == "web-2 web-1 web-0 ");
     CHECK(ids(a.try_owners(cg::bytes{'j', 'o', 'b', '-', '2'})) == "web-1 ");
     CHECK(a.try_owners(std::string_view()));
-    CHECK(*a.try_owns("job-1") && !*a.try_owns("job-0", 2) && *a.try_owns("job-0", 3));
-    CHECK(a.try_reconfigure("tags", "role=web"));
-    CHECK_SOON(ids(a.try_owners("job-0", 3, {"role=web"})) == "web-0 ");
-
-    const auto address = *a.try_address();
-    const auto far = cg::node::try_open(
-        {{"cluster", "jobs"}, {"bind", "127.0.0.1:0"}, {"seeds", address}, {"zone", "far"}});
-    CHECK(far && *far->try_wait_synced(patience));
-    for (int key = 0; key < 50; ++key) CHECK(*far->try_owns(std::to_string(key), 2, {"", true}));
 }
 
 TEST(changes_of_owners_reach_callback_and_queue) {
@@ -448,7 +439,7 @@ TEST(callback_finishes_its_backlog_while_the_node_closes) {
 }  // namespace
 
 int main() {
-    RUN(owners_take_text_bytes_and_options);
+    RUN(owners_take_text_and_bytes);
     RUN(changes_of_owners_reach_callback_and_queue);
     RUN(work_is_told_to_stop_before_the_node_resigns);
     RUN(lost_term_stays_over_while_its_candidate_leads_again);

@@ -13,29 +13,17 @@ static const char *owners(gossip_node node, const char *key, size_t count, const
     return status == GOSSIP_OK ? ids_of(list) : gossip_status_name(status);
 }
 
-TEST(ranking_follows_count_tag_zones_and_weight) {
-    const gossip_node a = open_with("web-0", "zone=east\ntags=role=web");
-    const gossip_node b = join_with(a, "web-1", "zone=west");
-    const gossip_node c = join_with(a, "web-2", "zone=west\ntags=role=web");
+TEST(keys_have_a_length_and_the_count_has_no_limit) {
+    const gossip_node a = open_with("web-0", "");
+    const gossip_node b = join_with(a, "web-1", ""), c = join_with(a, "web-2", "");
     size_t place = 9;
-    CHECK_OK(gossip_wait_for_members(a, 3, PATIENCE_MS));
-    CHECK_TEXT(owners(a, "job-0", 1, NULL, 0), "web-2");
-    CHECK_TEXT(owners(a, "job-0", SIZE_MAX, NULL, 0), "web-2 web-1 web-0");
-    CHECK_TEXT(owners(a, "job-0", 3, "role=web", 0), "web-2 web-0");
-    CHECK_TEXT(owners(a, "job-0", 3, NULL, GOSSIP_OWNERS_ZONES), "web-2 web-0 web-1");
+    CHECK_SOON(strcmp(owners(a, "job-0", SIZE_MAX, NULL, 0), "web-2 web-1 web-0") == 0);
 
     /* Only the first 5 bytes are the key. */
     CHECK_OK(gossip_owns(a, "job-0123", 5, 3, NULL, 0, &place));
     CHECK_EQ(place, 3);
-    CHECK_OK(gossip_owns(a, "job-0", 5, 2, NULL, 0, &place));
-    CHECK_EQ(place, 0);
-    CHECK_OK(gossip_owns(a, "job-0", 5, 2, NULL, GOSSIP_OWNERS_ZONES, &place));
-    CHECK_EQ(place, 2);
     CHECK_OK(gossip_owns(a, "\xff\0", 2, 3, NULL, 0, &place));
     CHECK(place != 0);
-
-    CHECK_OK(gossip_reconfigure(c, "weight", "0", NULL, 0));
-    CHECK_SOON(strcmp(owners(a, "job-0", 3, NULL, 0), "web-1 web-0") == 0);
     CHECK_OK(gossip_close(c));
     CHECK_OK(gossip_close(b));
     CHECK_OK(gossip_close(a));
@@ -129,7 +117,7 @@ TEST(bad_arguments_are_refused) {
 }
 
 int main(void) {
-    RUN(ranking_follows_count_tag_zones_and_weight);
+    RUN(keys_have_a_length_and_the_count_has_no_limit);
     RUN(no_answer_comes_too_early);
     RUN(events_come_at_first_and_with_each_change);
     RUN(bad_arguments_are_refused);

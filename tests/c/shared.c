@@ -94,27 +94,6 @@ TEST(type_time_to_live_and_flag_apply) {
     CHECK_OK(gossip_close(node));
 }
 
-TEST(view_has_one_row_for_a_key) {
-    const gossip_node a = open_with("a", ""), b = join_with(a, "b", "");
-    gossip_queue queue;
-    gossip_sub sub;
-    CHECK_OK(share(a, "flag", "1", 0, 0));
-    CHECK_OK(set_text(a, "flag", "own"));
-    CHECK_OK(gossip_queue_new(0, &queue));
-    CHECK_OK(gossip_subscribe_queue(a, GOSSIP_EVENTS_ENTRIES, NULL, "flag", 4,
-                                    GOSSIP_SUB_SHARED | GOSSIP_SUB_VIEW, queue, 0, &sub));
-    CHECK(next_is(queue, GOSSIP_EVENT_ENTRY_CHANGED, GOSSIP_VIEW_ADDED));
-    CHECK(next_is(queue, GOSSIP_EVENT_INITIAL_DONE, 0));
-    CHECK_SOON(strcmp(table(b, ""), "flag=1@a;") == 0);
-    CHECK_OK(share(b, "flag", "2", 0, 0));
-    CHECK(next_is(queue, GOSSIP_EVENT_ENTRY_CHANGED, GOSSIP_VIEW_CHANGED));
-    CHECK_OK(unshare_key(b, "flag"));
-    CHECK(next_is(queue, GOSSIP_EVENT_ENTRY_DELETED, GOSSIP_VIEW_REMOVED));
-    CHECK_OK(gossip_queue_free(queue));
-    CHECK_OK(gossip_close(b));
-    CHECK_OK(gossip_close(a));
-}
-
 TEST(unsynced_node_neither_reads_nor_writes) {
     gossip_node seed;
     const gossip_node node = open_unsynced(&seed);
@@ -186,7 +165,6 @@ TEST(default_waits_for_the_sync_and_has_no_ttl) {
 int main(void) {
     RUN(last_write_wins_and_outlives_its_writer);
     RUN(type_time_to_live_and_flag_apply);
-    RUN(view_has_one_row_for_a_key);
     RUN(unsynced_node_neither_reads_nor_writes);
     RUN(bad_arguments_change_nothing);
     RUN(default_waits_for_the_sync_and_has_no_ttl);

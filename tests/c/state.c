@@ -212,26 +212,6 @@ TEST(sequence_numbers_rise_with_sets_and_deletes) {
     CHECK_OK(gossip_close(node));
 }
 
-static int has_own(gossip_node node, const char *key) {
-    gossip_entries *list;
-    const int has = own(node, key, GOSSIP_NUL, &list) != NULL;
-    gossip_entries_free(list);
-    return has;
-}
-
-TEST(a_time_to_live_ends) {
-    const gossip_node node = open_node("state", NULL, NULL);
-    CHECK_STILL();
-    CHECK_OK(gossip_set_with(node, KEY("short"), "", "x", 1, 300, 0, NULL, NULL, 0));
-    CHECK_OK(gossip_set_with(node, KEY("long"), "", "x", 1, 3600000, 0, NULL, NULL, 0));
-    CHECK_OK(gossip_set_with(node, KEY("renewed"), "", "x", 1, 300, 0, NULL, NULL, 0));
-    CHECK_OK(gossip_set_with(node, KEY("renewed"), "", "x", 1, 0, 0, NULL, NULL, 0));
-    CHECK(UNTIL(!has_own(node, "short")));
-    CHECK(has_own(node, "long"));
-    CHECK(has_own(node, "renewed"));
-    CHECK_OK(gossip_close(node));
-}
-
 TEST(values_of_60_kB_reach_a_peer_unchanged) {
     static uint8_t value[60000];
     char seed[128];
@@ -425,7 +405,6 @@ int main(void) {
     RUN(set_plain_is_the_same_as_the_named_forms);
     RUN(keys_may_hold_zero_bytes_and_any_character);
     RUN(sequence_numbers_rise_with_sets_and_deletes);
-    RUN(a_time_to_live_ends);
     RUN(values_of_60_kB_reach_a_peer_unchanged);
     RUN(members_are_listed_with_tags_and_addresses);
     RUN(waiting_ends_when_time_is_up_and_states_are_told);

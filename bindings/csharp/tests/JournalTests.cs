@@ -1,34 +1,21 @@
 using System;
-using System.Collections.Concurrent;
 using System.Collections.Generic;
 using System.Linq;
 
 namespace ClusterGossip.Tests
 {
-    /// <summary>Tests journals, structured values and merged values.</summary>
+    /// <summary>Tests journals and structured values.</summary>
     public sealed class JournalTests : Fixture
     {
-        public void FollowerContinuesBehindPosition()
+        public void PositionsAndErrors()
         {
-            Node[] nodes = Pair();
-            ulong[] positions = new object[] { "a", 2, new byte[] { 3 }, 0.5 }
-                .Select(value => nodes[0].Append("log", value, 3)).ToArray();
-            IReadOnlyList<Entry> entries = nodes[0].ReadJournal(nodes[0].Id, "log");
-            Check.Equal(new object[] { 2L, 0.5 }, new[] { entries[0].Value, entries[2].Value });
-            Check.Equal(new[] { true, false, false }, entries.Select(entry => entry.Gap).ToArray());
-            Check.Equal(positions[3], entries[2].Seq);
-            Dictionary<string, ulong> after =
-                new Dictionary<string, ulong> { { nodes[0].Id, positions[2] } };
-            using (Changes feed = nodes[1].Follow("log", after))
-            {
-                Change found = feed.Next(each => each.Kind == ChangeKind.Appended);
-                Check.Equal(0.5, found.Entry.Value);
-                Check.Equal(false, found.Gap);
-            }
-            nodes[0].DeleteJournal("log");
-            Check.Throws<GossipNotFoundException>(() => nodes[0].DeleteJournal("log"));
-            Check.Throws<ArgumentOutOfRangeException>(() => nodes[0].Append("log", 1, -1));
-            Check.Throws<ArgumentException>(() => nodes[0].Append("log", new object()));
+            Node node = Open();
+            ulong[] positions = { node.Append("log", 2), node.Append("log", new byte[] { 3 }) };
+            Check.Equal(positions, node.ReadJournal(node.Id, "log").Select(each => each.Seq));
+            node.DeleteJournal("log");
+            Check.Throws<GossipNotFoundException>(() => node.DeleteJournal("log"));
+            Check.Throws<ArgumentOutOfRangeException>(() => node.Append("log", 1, -1));
+            Check.Throws<ArgumentException>(() => node.Append("log", new object()));
         }
 
         public void JsonIsReadAsDictionary()
@@ -62,61 +49,6 @@ namespace ClusterGossip.Tests
             Check.Equal("c", ((Dictionary<string, object>)entry.Value)["b"]);
             Check.Contains("must be strings", Check.Throws<ArgumentException>(
                 () => node.SetJson("key", new Dictionary<int, int> { { 1, 1 } })).Message);
-        }
-
-        public void FoldReportsEachNewResult()
-        {
-            Node[] nodes = Pair();
-            nodes[0].Set("name", "a");
-            BlockingCollection<int> results = new BlockingCollection<int>();
-            Func<int> next = () => results.TryTake(out int result, 60000) ? result : -1;
-            using (nodes[0].OnFold("name", entries => entries.Count, results.Add))
-            {
-                Check.Equal(1, next());
-                nodes[0].Set("name", "b");
-                nodes[1].Set("name", "c");
-                Check.Equal(2, next());
-                nodes[1].Dispose();
-                Check.Equal(1, next());
-            }
-        }
-
-        public void FoldWaitsUntilTheNodeIsSynced()
-        {
-            Node old = Open();
-            Node late = Open(Open(new NodeSettings { ["cluster"] = "another" }));
-            old.Set("name", "a");
-            late.Set("name", "b");
-            BlockingCollection<int> calls = new BlockingCollection<int>();
-            Func<int> next = () => calls.TryTake(out int result, 60000) ? result : -1;
-            using (late.OnFold("name", entries => entries.Count, calls.Add))
-            // Handlers run in order, so the fold has had its turn when this one is called.
-            using (late.Subscribe(
-                new ChangeFilter { Kinds = ChangeKind.Entries, Key = "none", Initial = true },
-                change => calls.Add(0)))
-            {
-                Check.Equal(0, next());
-                late.Reconfigure("seeds", old.Address);
-                Check.Equal(2, next());
-            }
-        }
-
-        public void MergedValueChangesWithMembers()
-        {
-            Node[] nodes = Pair();
-            nodes[0].Set("free", 3);
-            using (Changes results = nodes[0].MergedChanges("free", Merge.Sum))
-            {
-                Func<object> next = () =>
-                    results.Next(each => each.Kind == ChangeKind.Merged).Entry.Value;
-                Check.Equal(3L, next());
-                nodes[1].Set("free", 4);
-                Check.Equal(7L, next());
-                Check.Equal(4L, nodes[0].Merged("free", Merge.Max));
-                nodes[1].Dispose();
-                Check.Equal(3L, next());
-            }
-            Check.Equal(null, nodes[0].Merged("none", Merge.Union));
         }
     }
 }

@@ -8,38 +8,15 @@ namespace ClusterGossip.Tests
     /// <summary>Tests the owners of keys, and the changes that report them.</summary>
     public sealed class OwnersTests : Fixture
     {
-        public void AllNodesGiveTheOwnersOfGoRendezvous()
+        public void KeyAsBytesHasTheSameOwnersAsText()
         {
-            Node[] nodes = Three();
-            int[] owners = { 2, 0, 1, 2, 0, 0 };
-            foreach (Node node in nodes)
+            Node node = Three()[0];
+            foreach (string key in new[] { "", "job-0", "job-1", "job-2" })
             {
-                for (int job = 0; job < owners.Length; job++)
-                {
-                    string key = "job-" + job;
-                    byte[] bytes = Encoding.UTF8.GetBytes(key);
-                    Check.Equal("web-" + owners[job], node.Owners(key).Single().Id);
-                    Check.Equal("web-" + owners[job], node.Owners(bytes).Single().Id);
-                    Check.Equal(node == nodes[owners[job]], node.Owns(key));
-                    Check.Equal(node == nodes[owners[job]], node.Owns(bytes));
-                    int place = node.OwnerPlace(key, 3);
-                    Check.Equal(node.Id, node.Owners(key, 5)[place - 1].Id);
-                    Check.Equal(place, node.OwnerPlace(bytes, 3));
-                }
-            }
-            Check.Equal(nodes[0].Owners("")[0].Id, nodes[0].Owners(Array.Empty<byte>())[0].Id);
-        }
-
-        public void TagAndZonesSelect()
-        {
-            Node[] nodes = Three();
-            foreach (string key in Enumerable.Range(0, 30).Select(number => "key-" + number))
-            {
-                Check.Equal("web-1", nodes[0].Owners(key, 3, "place=1").Single().Id);
-                Check.True(nodes[1].Owns(key, tag: "place=1"), "the tag has one member");
-                Check.True(nodes[2].Owns(key, 2, zones: true), "the second zone has one member");
-                Check.True(nodes[0].Owners(key, 2, zones: true).Any(each => each.Id == "web-2"),
-                    "the second zone has an owner");
+                byte[] bytes = Encoding.UTF8.GetBytes(key);
+                Check.Equal(node.Owners(key).Single().Id, node.Owners(bytes).Single().Id);
+                Check.Equal(node.Owns(key), node.Owns(bytes));
+                Check.Equal(node.OwnerPlace(key, 3), node.OwnerPlace(bytes, 3));
             }
         }
 
@@ -90,12 +67,7 @@ namespace ClusterGossip.Tests
 
         private Node[] Three()
         {
-            NodeSettings Of(int place) => new NodeSettings
-            {
-                Id = "web-" + place,
-                Zone = place == 2 ? "west" : "east",
-                ["tags"] = "place=" + place,
-            };
+            NodeSettings Of(int place) => new NodeSettings { Id = "web-" + place };
             Node first = Open(Of(0));
             Node[] nodes = { first, Open(Of(1), first), Open(Of(2), first) };
             Until("all see all",

@@ -56,20 +56,6 @@ namespace ClusterGossip.Tests
             Directory.Delete(folder, true);
         }
 
-        public void ValueStaysWhenItsWriterIsGone()
-        {
-            Node[] nodes = Synced();
-            nodes[0].WaitHeld(nodes[0].Share("flag", true), timeout: Patience);
-            nodes[0].Dispose();
-            Until("the writer is gone", () => nodes[1].Members().Count == 1);
-            Check.Equal(true, nodes[1].GetShared("flag").Value);
-            Check.Equal(nodes[0].Id, nodes[1].GetShared("flag").Member);
-            Check.Equal(0, nodes[1].Get("flag").Count);
-            nodes[1].Unshare("flag");
-            Check.Equal(null, nodes[1].GetShared("flag"));
-            Check.Throws<GossipNotFoundException>(() => nodes[1].Unshare("flag"));
-        }
-
         public void TimeToLiveAndIfChangedCount()
         {
             Node node = Open();
@@ -82,27 +68,17 @@ namespace ClusterGossip.Tests
             Check.Equal("same", node.SharedEntries().Single().Key);
         }
 
-        public void ViewHasOneRowForAKeyOfTwoWriters()
+        public void TypedViewIsADictionaryByKey()
         {
-            Node[] nodes = Synced();
-            nodes[0].Share("flags/a", 1);
-            nodes[0].Share("other", 1);
-            nodes[0].Set("flags/own", 1);
-            using BlockingCollection<string> calls = new BlockingCollection<string>();
-            void Note(Change change) => calls.Add($"{change.View} {change.Key} {change.Value}");
-            string Next() => calls.TryTake(out string call, Patience) ? call : null;
-            using GossipView<string, int> view =
-                nodes[0].ViewShared<int>("flags/", Note, Note, Note);
-            Check.Equal("Added flags/a 1", Next());
-            Until("it arrives", () => nodes[1].GetShared("flags/a") != null);
-            nodes[1].Share("flags/a", 2);
-            Check.Equal("Changed flags/a 2", Next());
+            Node node = Open();
+            node.Share("flags/a", 2);
+            node.Share("other", 1);
+            using BlockingCollection<Change> added = new BlockingCollection<Change>();
+            using GossipView<string, int> view = node.ViewShared<int>("flags/", added.Add);
+            Check.True(added.TryTake(out _, Patience), "the handler is called");
             Check.Equal(new KeyValuePair<string, int>("flags/a", 2), view.Single());
-            Check.Equal(nodes[1].Id, nodes[0].ViewShared()["flags/a"].Member);
+            Check.Equal(node.Id, node.ViewShared()["flags/a"].Member);
             Check.Equal(false, view.ContainsKey("other"));
-            nodes[1].Unshare("flags/a");
-            Check.Equal("Removed flags/a 2", Next());
-            Check.Equal(0, view.Count);
         }
 
         public void FilterHasOnlySharedValues()
@@ -140,6 +116,7 @@ namespace ClusterGossip.Tests
             Check.Contains("max_shared_size", Check.Throws<GossipLimitException>(
                 () => node.Share("key", new byte[2000])).Message);
             Check.Throws<GossipKeyException>(() => node.GetShared(""));
+            Check.Throws<GossipNotFoundException>(() => node.Unshare("key"));
             Check.Throws<GossipKeyException>(() => node.ViewShared(new string('k', 300)));
             Check.Throws<ArgumentNullException>(() => node.ViewShared(null));
             Check.Throws<ArgumentNullException>(() => node.Share<string>("key", null));
@@ -148,13 +125,6 @@ namespace ClusterGossip.Tests
             Check.Throws<GossipException>(
                 () => node.Changes(new ChangeFilter { Shared = true, NoSelf = true }));
             Check.Equal(0, node.SharedEntries().Count);
-        }
-
-        private Node[] Synced()
-        {
-            Node[] nodes = Pair();
-            nodes[1].WaitSynced(Patience);
-            return nodes;
         }
     }
 }

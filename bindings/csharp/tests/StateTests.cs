@@ -69,22 +69,6 @@ namespace ClusterGossip.Tests
             }
         }
 
-        public void EveryValueReachesTheOtherNode()
-        {
-            Node[] pair = Pair();
-            for (int number = 0; number < Values.Length; number++)
-            {
-                Set(pair[0], "value:" + number, Values[number]);
-            }
-            Until("all values are there",
-                () => pair[1].Entries("value:", pair[0].Id).Count == Values.Length);
-            for (int number = 0; number < Values.Length; number++)
-            {
-                Check.Equal(Values[number], pair[1].Get(pair[0].Id, "value:" + number).Value,
-                    "value " + number);
-            }
-        }
-
         public void ValuesAreReadAsTypes()
         {
             Node node = Open();
@@ -266,17 +250,6 @@ namespace ClusterGossip.Tests
             Check.Contains("writer key = c", entry.ToString());
         }
 
-        public void WhatIsNotThere()
-        {
-            Node node = Open();
-            Check.Equal(0, node.Get("nothing").Count);
-            Check.True(node.GetOwn("nothing") == null, "GetOwn gives null");
-            Check.True(node.Get(node.Id, "nothing") == null, "Get gives null");
-            Check.True(node.Get("no-such-member", "nothing") == null,
-                "Get gives null for an unknown member");
-            Check.Equal(0, node.Entries("nothing").Count);
-        }
-
         public void IfChanged()
         {
             Node node = Open();
@@ -367,15 +340,6 @@ namespace ClusterGossip.Tests
             Check.Equal(MemberStatus.Left, kept.MemberStatus);
             Check.Equal("kept", stays.Get("key", true)[gone].Value);
             Check.Equal(1, stays.Entries("key", departed: true).Count);
-        }
-
-        public void Alone()
-        {
-            Node node = Open();
-            node.WaitSynced(Patience);
-            node.WaitForMembers(1, Patience);
-            Check.Equal(NodeState.Alone, node.State);
-            Check.Equal(new[] { node.Id }, node.Members().Select(member => member.Id));
         }
 
         public void SeeingIntoANode()

@@ -1,5 +1,4 @@
 using System;
-using System.Collections.Concurrent;
 using System.Collections.Generic;
 using System.Linq;
 
@@ -60,23 +59,10 @@ namespace ClusterGossip.Tests
             Check.Equal(true, node.ViewPrefix("cluster:").ContainsKey((node.Id, "cluster:banned")));
         }
 
-        public void HandlersFollowEntryAndOwner()
+        public void DisposeEndsTheHandlers()
         {
-            Node[] nodes = Pair();
-            nodes[0].Set("address", "first");
-            Until("the entry arrives", () => nodes[1].Get("address").Count == 1);
-            using BlockingCollection<string> calls = new BlockingCollection<string>();
-            string Next() => calls.TryTake(out string call, Patience) ? call : "none";
-            GossipView<string, Entry> view = nodes[1].View("address",
-                added: change => calls.Add("added " + change.Value),
-                changed: change => calls.Add("changed " + change.Value),
-                removed: change => calls.Add("removed " + change.Value));
-            Check.Equal("added first", Next());
-            nodes[0].Set("address", "second");
-            Check.Equal("changed second", Next());
-            nodes[0].Dispose();
-            Check.Equal("removed second", Next());
-            Check.Equal(0, view.Count);
+            GossipView<string, Entry> view = Open().View("address", added: change => { });
+            Check.Equal(true, view.Subscription.IsActive);
             view.Dispose();
             Check.Equal(false, view.Subscription.IsActive);
         }

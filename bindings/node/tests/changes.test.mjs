@@ -7,21 +7,6 @@ import { waitUntil } from "cluster-gossip/testing";
 import { library } from "../lib/library.js";
 import { next, start } from "./support.mjs";
 
-test("a view follows an entry until its member leaves", async (t) => {
-  const [a, b] = (await start(t, 2)).nodes;
-  const view = b.view({ key: "k" });
-  const steps = {
-    added: () => a.set("k", 1),
-    changed: () => a.set("k", 2),
-    removed: () => a.close(),
-  };
-  for (const [expected, step] of Object.entries(steps)) {
-    await step();
-    const change = await next(view);
-    assert.deepEqual([change.view, change.member, change.gap], [expected, a.id, false]);
-  }
-});
-
 test("break, a signal and the node's end each finish a subscription", async (t) => {
   const [node] = (await start(t)).nodes;
   const stop = new AbortController();

@@ -5,24 +5,13 @@ from __future__ import annotations
 import asyncio
 import re
 from pathlib import Path
-from typing import Any, ClassVar, List, Tuple
+from typing import Any, ClassVar, List
 
 import pytest
 
 import cluster_gossip as cg
-from cluster_gossip import Kind, Merge, Node, protobuf
-from conftest import PATIENCE, Open, until
-
-
-def appended(feed: cg.Changes, count: int) -> List[Tuple[str, Any, bool]]:
-    """Takes events until `count` appended entries have come."""
-    found: List[Tuple[str, Any, bool]] = []
-    for change in feed:
-        if change.entry is not None:
-            found.append((change.member, change.value, change.entry.gap))
-        if len(found) == count:
-            return found
-    raise AssertionError(f"the feed has ended after {found}")
+from cluster_gossip import Node, protobuf
+from conftest import PATIENCE, until
 
 
 def test_journal_keeps_newest_entries(node: Node) -> None:
@@ -41,23 +30,6 @@ def test_journal_keeps_newest_entries(node: Node) -> None:
         node.delete_journal("log")
     with pytest.raises(ValueError, match="must not be negative, got -1"):
         node.append("log", 1, keep=-1)
-
-
-def test_follower_continues_at_another_node(pair: List[Node]) -> None:
-    first, second = pair
-    for number in range(5):
-        first.append("log", number)
-    feed = second.follow("log")
-    assert appended(feed, 3) == [(first.id, number, False) for number in range(3)]
-    position = second.read_journal(first.id, "log")[2].seq
-    feed.close()
-    first.append("log", {"last": True})
-    with first.follow("log", {first.id: position}) as rest:
-        assert appended(rest, 3) == [
-            (first.id, 3, False),
-            (first.id, 4, False),
-            (first.id, {"last": True}, False),
-        ]
 
 
 def test_follow_async(node: Node) -> None:
@@ -93,28 +65,6 @@ def test_value_that_is_no_json_is_refused(node: Node) -> None:
         node.set("key", deep)
 
 
-def test_merged_values_follow_members(open_node: Open) -> None:
-    first = open_node()
-    second = open_node(first)
-    first.wait_for_members(2, PATIENCE)
-    first.set("free", 3)
-    results = first.merged_changes("free", Merge.SUM)
-    assert next(results).value == 3
-    second.set("free", 4)
-    # INITIAL_DONE comes after the first result.
-    assert next(change.value for change in results if change.kind is Kind.MERGED) == 7
-    assert first.merged("free", Merge.MAX) == 4
-    assert until("both see it", lambda: second.merged("free", Merge.COUNT) == 2)
-    first.set("zones", ["a", "b"])
-    second.set("zones", ["b", "c"])
-    until("union", lambda: first.merged("zones", Merge.UNION) == ["a", "b", "c"])
-    second.close()
-    assert next(results).value == 3
-    first.delete("free")
-    assert next(results).value is None
-    assert first.merged("free", Merge.SUM) is None
-
-
 class Order:
     """Has what :mod:`cluster_gossip.protobuf` uses of a generated message."""
 
@@ -140,32 +90,6 @@ def test_messages_are_read_as_their_type(node: Node) -> None:
         node.set("order", value)
         with pytest.raises(cg.WrongTypeError, match=f"{is_type}, not shop.Order"):
             protobuf.get_state(node, "order", Order)
-
-
-def test_fold_reports_each_new_result(pair):
-    first, second = pair
-    first.set("name", "a")
-    results = []
-    first.on_fold("name", len, results.append)
-    until("the first result", lambda: results == [1])
-    first.set("name", "b")
-    second.set("name", "c")
-    until("both count", lambda: results == [1, 2])
-    second.close()
-    until("the departed member falls out", lambda: results == [1, 2, 1])
-
-
-def test_fold_waits_until_the_node_is_synced(open_node: Open) -> None:
-    old, late = open_node(), open_node(open_node(cluster="another"))
-    old.set("name", "a")
-    late.set("name", "b")
-    calls: List[int] = []
-    late.on_fold("name", len, calls.append)
-    # Callbacks run in order, so the fold has had its turn when this one is called.
-    late.on_change(lambda _: calls.append(0), kinds=Kind.ENTRIES, key="none", initial=True)
-    assert until("the second callback", lambda: calls) == [0]
-    late.reconfigure(seeds=[old.address])
-    until("the first result", lambda: calls == [0, 2])
 
 
 def test_any_with_the_type_of_json_must_be_json(node: Node) -> None:

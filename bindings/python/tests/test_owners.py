@@ -18,9 +18,8 @@ KEYS = [f"job-{number}" for number in range(40)]
 
 @pytest.fixture
 def webs(open_node: Open) -> list[Node]:
-    first = open_node(id="web-0", tags={"role": "db", "zone": "north"})
-    zones = {"web-1": "north", "web-2": "south"}
-    nodes = [first, *(open_node(first, id=name, tags={"zone": z}) for name, z in zones.items())]
+    first = open_node(id="web-0")
+    nodes = [first, *(open_node(first, id=name) for name in ("web-1", "web-2"))]
     for node in nodes:
         node.wait_for_members(3, PATIENCE)
         node.wait_synced(PATIENCE)
@@ -31,13 +30,6 @@ def ids(members: list[cg.Member]) -> list[str]:
     return [member.id for member in members]
 
 
-def test_owners_equal_those_of_go_rendezvous(webs: list[Node]) -> None:
-    wanted = [[f"web-{number}"] for number in (2, 0, 1, 2, 0, 0)]
-    for node in webs:
-        assert [ids(node.owners(key)) for key in KEYS[:6]] == wanted
-        assert [node.owns(key) for key in KEYS[:6]] == [[node.id] == one for one in wanted]
-
-
 def test_owns_agrees_with_the_ranking(webs: list[Node]) -> None:
     for key in [*KEYS, "", "größe", b"\xff\0a", b"\xff\0b"]:
         ranking = ids(webs[0].owners(key, 9))
@@ -45,16 +37,6 @@ def test_owns_agrees_with_the_ranking(webs: list[Node]) -> None:
         assert {node.id for node in webs if node.owns(key, 2)} == set(ranking[:2])
     assert ids(webs[0].owners("größe", 3)) == ids(webs[0].owners("größe".encode(), 3))
     assert len({webs[0].owners(b"\0" + key.encode())[0].id for key in KEYS}) == 3
-
-
-def test_tag_and_zones_choose_the_owners(webs: list[Node]) -> None:
-    first, _, south = webs
-    assert not all(south.owns(key, 2) for key in KEYS)
-    for key in KEYS:
-        assert ids(south.owners(key, 3, tag="role=db")) == ["web-0"]
-        assert first.owns(key, tag="role=db")
-        assert "web-2" in ids(first.owners(key, 2, zones=True))
-        assert south.owns(key, 2, zones=True)
 
 
 def test_draining_member_is_reported_in_each_form(pair: list[Node]) -> None:
@@ -82,11 +64,6 @@ def test_peers_assign_no_key_to_a_node_after_it_has_announced_weight_zero(webs: 
     webs[1].reconfigure(weight=1)
     asyncio.run(webs[1].wait_announced_async(PATIENCE))
     assert [len(node.owners("key", 3)) for node in webs] == [3] * 3
-
-
-def test_owner_place_counts_from_one(webs: list[Node]) -> None:
-    places = {node.owner_place("key", 2): node.id for node in webs}
-    assert 0 in places and [places[1], places[2]] == ids(webs[0].owners("key", 2))
 
 
 def test_too_few_owners_give_no_answer(open_node: Open) -> None:

@@ -12,31 +12,9 @@ import pytest
 from cluster_gossip import Kind, Node
 from conftest import PATIENCE, Open, until
 
-VALUES: list[Any] = [b"\0\xff", b"", "größe", True, -7, 0.5, {"a": [1]}, cg.Any("x/y.Z", b"\x08\1")]
-
-
-@pytest.fixture
-def synced(pair: list[Node]) -> list[Node]:
-    for node in pair:
-        node.wait_synced(PATIENCE)
-    return pair
-
 
 def values(node: Node, prefix: str = "") -> dict[str, object]:
     return {entry.key: entry.value for entry in node.shared_entries(prefix)}
-
-
-def test_values_of_each_type_outlive_their_writer(synced: list[Node], open_node: Open) -> None:
-    writer, heir = synced
-    name, wanted = writer.id, {f"value:{at}": value for at, value in enumerate(VALUES)}
-    for key, value in {**wanted, "other": 1}.items():
-        writer.wait_held(writer.share(key, value), timeout=PATIENCE)
-    assert repr(values(heir, "value:")) == repr(wanted)
-    writer.close()
-    late = open_node(heir)
-    late.wait_synced(PATIENCE)
-    until("the newcomer has them", lambda: values(late, "value:") == wanted)
-    assert {entry.member for entry in late.shared_entries()} == {name}
 
 
 def test_shared_keys_and_entries_do_not_meet(node: Node) -> None:
@@ -61,27 +39,15 @@ def test_options_are_those_of_set(node: Node) -> None:
     until("it has expired", lambda: node.get_shared("key") is None)
 
 
-def test_view_has_one_row_for_each_key(synced: list[Node]) -> None:
-    node, other = synced
+def test_view_is_a_mapping_by_key(node: Node) -> None:
     node.share("flag:a", 1)
     node.share("outside", 0)
-    steps: queue.SimpleQueue[cg.Change] = queue.SimpleQueue()
-
-    def step() -> tuple[object, ...]:
-        change = steps.get(timeout=PATIENCE)
-        return change.view, change.key, change.value, change.member
-
-    with node.view_shared("flag:", added=steps.put, changed=steps.put, removed=steps.put) as view:
-        assert step() == (cg.ViewChange.ADDED, "flag:a", 1, node.id)
-        until("the other has it", lambda: other.get_shared("flag:a"))
-        other.share("flag:a", 2)
-        assert step() == (cg.ViewChange.CHANGED, "flag:a", 2, other.id)
-        assert (list(view), view["flag:a"].value) == (["flag:a"], 2)
-        absent: list[Any] = ["outside", "flag:b", "flag:" + "x" * 300, 7]
-        assert not any(key in view for key in absent)
-        other.wait_held(other.unshare("flag:a"), timeout=PATIENCE)
-        assert not view
-        assert step()[:3] == (cg.ViewChange.REMOVED, "flag:a", 2)
+    view = node.view_shared("flag:")
+    assert (list(view), view["flag:a"].value) == (["flag:a"], 1)
+    absent: list[Any] = ["outside", "flag:b", "flag:" + "x" * 300, 7]
+    assert not any(key in view for key in absent)
+    node.unshare("flag:a")
+    assert not view
 
 
 def test_iterators_give_only_shared_values(node: Node) -> None:

@@ -65,19 +65,6 @@ def test_signs_of_zero_and_nan(node: Node) -> None:
     assert nan is not None and isinstance(nan.value, float) and math.isnan(nan.value)
 
 
-def test_every_value_reaches_the_other_node(pair: List[Node]) -> None:
-    writer, reader = pair
-    for number, value in enumerate(VALUES):
-        writer.set(f"value:{number}", value)
-    until(
-        "all values are there",
-        lambda: len(reader.entries("value:", member=writer.id)) == len(VALUES),
-    )
-    for number, value in enumerate(VALUES):
-        entry = reader.get(writer.id, f"value:{number}")
-        assert entry is not None and same(entry.value, value), number
-
-
 def test_other_types_that_are_values_too(node: Node) -> None:
     class Colour(enum.IntEnum):
         RED = 7
@@ -144,14 +131,6 @@ def test_entry_tells_where_it_is_from(open_node: Open) -> None:
     )
     assert entry.generation == node.me.generation > 0
     assert entry.age >= 0.0
-
-
-def test_what_is_not_there(node: Node) -> None:
-    assert node.get("nothing") == {}
-    assert node.get_own("nothing") is None
-    assert node.get(node.id, "nothing") is None
-    assert node.get("no-such-member", "nothing") is None
-    assert node.entries("nothing") == []
 
 
 def test_if_changed(node: Node) -> None:
@@ -225,13 +204,6 @@ def test_departed_member_is_listed_on_request(pair: List[Node]) -> None:
     kept = stays.get(gone, "key", departed=True)
     assert kept is not None and (kept.value, kept.member_status) == ("kept", MemberStatus.LEFT)
     assert stays.get("key", departed=True)[gone].value == "kept"
-
-
-def test_alone(node: Node) -> None:
-    node.wait_synced(timeout=60)
-    node.wait_for_members(1, timeout=60)
-    assert node.state == NodeState.ALONE
-    assert [member.id for member in node.members()] == [node.id]
 
 
 def test_seeing_into_a_node(pair: List[Node]) -> None:

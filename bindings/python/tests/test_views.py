@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 from cluster_gossip import Change, Kind, Node, ViewChange, errors
-from conftest import PATIENCE, Open, until
+from conftest import PATIENCE, until
 
 
 class Calls:
@@ -62,26 +62,6 @@ def test_mapping_has_only_what_it_lists(node: Node) -> None:
         assert member not in node.view("port:a")
     assert reserved not in node.view_prefix("")
     assert reserved in node.view_prefix("cluster:")
-
-
-def test_callbacks_follow_entry_and_owner(open_node: Open) -> None:
-    reader = open_node()
-    owner = open_node(reader, id="owner")
-    owner.set("address", "first")
-    until("the entry arrives", lambda: reader.get("address"))
-    calls = Calls()
-    with reader.view("address", **calls.callbacks) as view:
-        assert calls.next() == ("added", "owner", "first")
-        owner.set("address", "second")
-        assert calls.next() == ("changed", "owner", "second")
-        reader.ban("owner")
-        assert calls.next() == ("removed", "owner", "second")
-        assert "owner" not in view
-        reader.unban("owner")
-        assert calls.next() == ("added", "owner", "second")
-        owner.close()
-        assert calls.next() == ("removed", "owner", "second")
-        assert not view
 
 
 def test_each_callback_is_optional_and_ends_with_close(node: Node) -> None:

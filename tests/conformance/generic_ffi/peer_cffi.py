@@ -219,7 +219,7 @@ def event(name):
     if words[0] == "merged":
         return f"merged {word(lib.gossip_entry_key, entry)} {show(entry)}"
     if entry:
-        words += [word(lib.gossip_entry_member, entry), word(lib.gossip_entry_key, entry)]
+        words += names(entry)
     if words[0] in ("entry_changed", "appended"):
         words.append(show(entry))
     if about:
@@ -265,6 +265,28 @@ def fold(node, name, key):
 
     subscribe(node, name, b"all", b"", key, b"initial")
     folds[name] = products()
+
+
+def view(node, name, what, key):
+    flags = {b"key": b"view", b"prefix": b"view,prefix", b"shared": b"view,prefix,shared"}[what]
+    subscribe(node, name, b"entries", b"", key, flags)
+
+
+def names(entry):
+    return [word(lib.gossip_entry_member, entry), word(lib.gossip_entry_key, entry)]
+
+
+def viewed(name):
+    made, [taken] = items("events", lib.gossip_queue_take, queues[name], 1, -1)
+    if not (entry := lib.gossip_event_entry(taken)):
+        return viewed(name)
+    return " ".join([name_of("VIEW_", lib.gossip_event_code(taken)), *names(entry), show(entry)])
+
+
+def list_entries(node, what, prefix):
+    flags = GOSSIP["GET_PREFIX"] | (GOSSIP["GET_SHARED"] if what == b"shared" else 0)
+    made, entries = items("entries", lib.gossip_get, node, ffi.NULL, prefix, len(prefix), flags)
+    return " ".join("/".join(names(each)) for each in entries) or "none"
 
 
 def set_statistic(node, name, value):
@@ -335,6 +357,13 @@ def owns(node, key):
     return "true" if place else "false"
 
 
+def rank(node, key, count, tag, spread):
+    flags = GOSSIP["OWNERS_ZONES"] if spread else 0
+    arguments = (node, key, len(key), int(count), tag or ffi.NULL, flags)
+    place = written("size_t", lib.gossip_owns, *arguments)
+    return f"{ids(lib.gossip_owners, *arguments)} {place} {'true' if place else 'false'}"
+
+
 def term_of(watch):
     return written("uint64_t", lib.gossip_leads, watch, then=[ffi.new("int64_t *")])
 
@@ -399,6 +428,9 @@ COMMANDS = {
     "merged": merged,
     "subscribe_merged": subscribe_merged,
     "fold": fold,
+    "view": view,
+    "entries": list_entries,
+    "rank": rank,
     "unban": lambda node, of: check(lib.gossip_unban(node, of, *WITH_MESSAGE)),
     "bans": bans,
     "set_statistic": set_statistic,
@@ -440,6 +472,8 @@ def run(command, name, *words):
         return agreed(name, int(words[0]), GOSSIP["WATCH_NEXT"])
     elif command == b"folded":
         return f"int {next(folds[name])}"
+    elif command == b"viewed":
+        return viewed(name)
     elif command == b"unsubscribe":
         check(lib.gossip_unsubscribe(subs[name]))
         check(lib.gossip_queue_free(queues[name]))

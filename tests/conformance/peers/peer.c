@@ -443,6 +443,59 @@ static gossip_status folded(int name)
     return GOSSIP_OK;
 }
 
+static gossip_status view(gossip_node node, int name, const char *what, const word *key)
+{
+    const uint32_t flags = GOSSIP_SUB_VIEW | (strcmp(what, "key") != 0 ? GOSSIP_SUB_PREFIX : 0) |
+                           (strcmp(what, "shared") == 0 ? GOSSIP_SUB_SHARED : 0);
+    const gossip_status status = gossip_queue_new(0, &queues[name]);
+    if (status != GOSSIP_OK) return status;
+    return gossip_subscribe_queue(node, GOSSIP_EVENTS_ENTRIES, NULL, key->text, key->len, flags,
+                                  queues[name], 0, &subs[name]);
+}
+
+static void print_name(const gossip_entry *entry, char separator)
+{
+    size_t len = 0;
+    const char *text = gossip_entry_member(entry, &len);
+    print_text(text, len);
+    putc(separator, out);
+    text = gossip_entry_key(entry, &len);
+    print_text(text, len);
+}
+
+static gossip_status viewed(int name)
+{
+    static const char *const steps[] = {"", "added ", "changed ", "removed "};
+    const gossip_entry *entry = NULL;
+    while (entry == NULL) { /* skips GOSSIP_EVENT_INITIAL_DONE */
+        gossip_events *events = NULL;
+        const gossip_status status = gossip_queue_take(queues[name], 1, -1, &events);
+        if (status != GOSSIP_OK) return status;
+        if ((entry = gossip_event_entry(gossip_events_at(events, 0))) != NULL) {
+            fputs(steps[gossip_event_code(gossip_events_at(events, 0))], out);
+            print_name(entry, ' ');
+            putc(' ', out);
+            print_value(entry);
+        }
+        gossip_events_free(events);
+    }
+    return GOSSIP_OK;
+}
+
+static gossip_status entries(gossip_node node, const char *what, const word *prefix)
+{
+    const uint32_t flags = GOSSIP_GET_PREFIX | (strcmp(what, "shared") ? 0 : GOSSIP_GET_SHARED);
+    gossip_entries *list = NULL;
+    const gossip_status status = gossip_get(node, NULL, prefix->text, prefix->len, flags, &list);
+    for (size_t i = 0; i < gossip_entries_len(list); i++) {
+        if (i > 0) putc(' ', out);
+        print_name(gossip_entries_at(list, i), '/');
+    }
+    if (gossip_entries_len(list) == 0) fputs("none", out);
+    gossip_entries_free(list);
+    return status;
+}
+
 static gossip_status bans(gossip_node node)
 {
     gossip_table *bans = NULL;
@@ -543,6 +596,23 @@ static gossip_status owns(gossip_node node, const word *key)
     return status;
 }
 
+static gossip_status rank(gossip_node node, const word *words)
+{
+    const size_t count = (size_t)atol(words[1].text);
+    const char *tag = words[2].len ? words[2].text : NULL;
+    const uint32_t flags = words[3].len ? GOSSIP_OWNERS_ZONES : 0;
+    gossip_members *list = NULL;
+    size_t place = 0;
+    gossip_status status =
+        gossip_owners(node, words[0].text, words[0].len, count, tag, flags, &list);
+    if (status == GOSSIP_OK)
+        status = gossip_owns(node, words[0].text, words[0].len, count, tag, flags, &place);
+    print_ids(list);
+    fprintf(out, " %zu %s", place, place != 0 ? "true" : "false");
+    gossip_members_free(list);
+    return status;
+}
+
 static gossip_status lead(gossip_node node, const word *name, size_t quorum)
 {
     int64_t left_ms = 0;
@@ -631,6 +701,10 @@ static gossip_status run(const word *words, int words_count)
     if (IS("subscribe_merged")) return subscribe_merged(node, words);
     if (IS("fold")) return fold(node, *words[0].text, &words[1]);
     if (IS("folded")) return folded(name);
+    if (IS("view")) return view(node, *words[0].text, words[1].text, &words[2]);
+    if (IS("viewed")) return viewed(name);
+    if (IS("entries")) return entries(node, words[0].text, &words[1]);
+    if (IS("rank")) return rank(node, words);
     if (IS("unban")) return gossip_unban(node, words[0].text, message, sizeof message);
     if (IS("bans")) return bans(node);
     if (IS("set_statistic"))

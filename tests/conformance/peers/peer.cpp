@@ -7,6 +7,7 @@
 #include <cstdlib>
 #include <iostream>
 #include <map>
+#include <memory>
 #include <mutex>
 #include <optional>
 #include <queue>
@@ -26,16 +27,36 @@ struct feed {
     cg::queue queue;
     cg::subscription subscription;
 };
-struct products {
+// The answers that the callbacks of a fold or a view have produced.
+struct mailbox {
     std::mutex mutex;
     std::condition_variable arrived;
-    std::queue<std::int64_t> unread;
+    std::queue<string> unread;
     // Last, so that the callbacks end before the other fields do.
-    std::optional<cg::subscription> subscription;
+    std::shared_ptr<void> source;
+
+    void put(string text) {
+        const std::lock_guard lock(mutex);
+        unread.push(std::move(text));
+        arrived.notify_one();
+    }
+    string take() {
+        std::unique_lock lock(mutex);
+        arrived.wait(lock, [&] { return !unread.empty(); });
+        string text = std::move(unread.front());
+        unread.pop();
+        return text;
+    }
+    template <class T>
+    answer fill_from(cg::result<T> made) {
+        if (!made) return made.error();
+        source = std::make_shared<T>(std::move(*made));
+        return string();
+    }
 };
 std::map<string, cg::node> nodes;
 std::map<string, feed> feeds;
-std::map<string, products> folds;
+std::map<string, mailbox> mailboxes;
 std::map<string, cg::consensus> watches;
 std::optional<cg::leadership> term;
 
@@ -277,28 +298,38 @@ answer subscribe_merged(cg::node &node, const words &w) {
     return string();
 }
 
-answer fold(cg::node &node, products &to, const string &key) {
+answer fold(cg::node &node, mailbox &to, const string &key) {
     const auto multiply = [](const cg::entries &entries) noexcept {
         std::int64_t product = 1;
         for (const auto entry : entries) product *= std::get<std::int64_t>(entry.value());
         return product;
     };
-    auto subscription = node.try_on_fold(key, multiply, [&to](std::int64_t product) noexcept {
-        const std::lock_guard lock(to.mutex);
-        to.unread.push(product);
-        to.arrived.notify_one();
-    });
-    if (!subscription) return subscription.error();
-    to.subscription = std::move(*subscription);
-    return string();
+    return to.fill_from(node.try_on_fold(
+        key, multiply, [&to](std::int64_t product) noexcept { to.put(show{}(product)); }));
 }
 
-answer folded(products &from) {
-    std::unique_lock lock(from.mutex);
-    from.arrived.wait(lock, [&] { return !from.unread.empty(); });
-    const auto product = from.unread.front();
-    from.unread.pop();
-    return show{}(product);
+answer view(cg::node &node, mailbox &to, const string &what, const string &key) {
+    const auto note = [&to](string step) {
+        return [&to, step](const cg::event &change) {
+            const auto entry = *change.entry();
+            to.put(step + " " + encode(entry.member()) + " " + encode(entry.key()) + " " +
+                   std::visit(show{}, entry.value()));
+        };
+    };
+    const cg::view_handlers handlers{note("added"), note("changed"), note("removed")};
+    if (what == "key") return to.fill_from(node.try_view(key, handlers));
+    if (what == "prefix") return to.fill_from(node.try_view_prefix(key, handlers));
+    return to.fill_from(node.try_view_shared(key, cg::filter::prefix, handlers));
+}
+
+answer entries(const cg::node &node, const string &what, const string &prefix) {
+    const auto found =
+        what == "shared" ? node.try_get_shared_prefix(prefix) : node.try_get_prefix(prefix);
+    if (!found) return found.error();
+    string out;
+    for (const auto each : *found)
+        out += (out.empty() ? "" : " ") + encode(each.member()) + "/" + encode(each.key());
+    return out.empty() ? "none" : out;
 }
 
 // The library gives [{"by":"a","id":"b"},{"by":"a","id":"c","left_ms":9,"reason":"r"}].
@@ -355,8 +386,8 @@ answer topology(const cg::node &node) {
     return out;
 }
 
-answer owners(const cg::node &node, const words &w) {
-    const auto found = node.try_owners(w[2], std::stoll(w[3]));
+answer owners(const cg::node &node, const words &w, cg::owner_options how = {}) {
+    const auto found = node.try_owners(w[2], std::stoll(w[3]), how);
     if (!found) return found.error();
     string out;
     for (const auto each : *found) out += (out.empty() ? "" : " ") + encode(each.id());
@@ -366,6 +397,14 @@ answer owners(const cg::node &node, const words &w) {
 answer truth(const cg::result<bool> &found) {
     if (!found) return found.error();
     return string(*found ? "true" : "false");
+}
+
+answer rank(const cg::node &node, const words &w) {
+    const cg::owner_options how{w[4], w[5] == "zones"};
+    const auto ids = owners(node, w, how);
+    if (!ids) return ids;
+    return *ids + " " + std::to_string(*node.try_owner_place(w[2], std::stoll(w[3]), how)) + " " +
+           *truth(node.try_owns(w[2], std::stoll(w[3]), how));
 }
 
 answer lead(cg::node &node, const words &w) {
@@ -388,7 +427,7 @@ answer run(const words &w) {
     if (verb == "wait_agreed") return agreed(watches.at(w[1]).try_wait(cg::forever));
     if (verb == "next_agreed")
         return agreed(watches.at(w[1]).try_wait_next(cg::milliseconds(std::stol(w[2]))));
-    if (verb == "folded") return folded(folds.at(w[1]));
+    if (verb == "folded" || verb == "viewed") return mailboxes.at(w[1]).take();
     if (verb == "unsubscribe") return done(feeds.at(w[1]).subscription.try_unsubscribe());
     cg::node &node = nodes.at(w[1]);
     if (verb == "address") return node.try_address();
@@ -428,7 +467,10 @@ answer run(const words &w) {
     if (verb == "forget") return done(node.try_forget(w[2]));
     if (verb == "merged") return merged(node, w[2], w[3]);
     if (verb == "subscribe_merged") return subscribe_merged(node, w);
-    if (verb == "fold") return fold(node, folds[w[2]], w[3]);
+    if (verb == "fold") return fold(node, mailboxes[w[2]], w[3]);
+    if (verb == "view") return view(node, mailboxes[w[2]], w[3], w[4]);
+    if (verb == "entries") return entries(node, w[2], w[3]);
+    if (verb == "rank") return rank(node, w);
     if (verb == "unban") return done(node.try_unban(w[2]));
     if (verb == "bans") return bans(node);
     if (verb == "set_statistic")

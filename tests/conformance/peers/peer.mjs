@@ -70,6 +70,14 @@ const NODE_COMMANDS = {
   fold(node, feed, key) {
     feeds[feed] = node.fold(key, (all) => [...all.values()].reduce((n, it) => n * it.value, 1));
   },
+  view(node, feed, what, key) {
+    const filter = what === "key" ? { key } : { prefix: key, shared: what === "shared" };
+    feeds[feed] = node.view(filter);
+  },
+  entries(node, what, prefix) {
+    const found = what === "shared" ? node.sharedEntries(prefix) : node.entries(prefix);
+    return found.map(({ member, key }) => `${encode(member)}/${encode(key)}`).join(" ") || "none";
+  },
   append: (node, key, kind, word, n) => node.append(key, parse(kind, word), { keep: Number(n) }),
   echo: (node, topic) =>
     node.onRequest(topic, ({ value, typeUrl }) =>
@@ -116,6 +124,10 @@ const NODE_COMMANDS = {
   topology: (node) => ids(node.topology().members),
   owners: (node, key, count) => ids(node.owners(key, { count: Number(count) })),
   owns: (node, key) => String(node.owns(key)),
+  rank(node, key, count, tag, spread) {
+    const how = { count: Number(count), tag: tag || undefined, zones: spread === "zones" };
+    return `${ids(node.owners(key, how))} ${node.ownerPlace(key, how)} ${node.owns(key, how)}`;
+  },
   lead: (node, name, quorum) =>
     new Promise((elected, failed) => {
       const work = (lead) =>
@@ -142,6 +154,10 @@ const OTHER_COMMANDS = {
   },
   event: async (name) => showEvent((await feeds[name].next()).value),
   folded: async (name) => show(await feeds[name].next()),
+  async viewed(name) {
+    const { value: change } = await feeds[name].next();
+    return `${change.view} ${encode(change.member)} ${encode(change.key)} ${show(change)}`;
+  },
   unsubscribe: (name) => feeds[name].close(),
   agreed: (name) => show(watches[name].entry),
   wait_agreed: async (name) => show(await watches[name].wait()),

@@ -9,7 +9,7 @@ from urllib.parse import unquote_to_bytes
 
 from cluster_gossip import Any, GossipError, Kind, Merge, Node
 
-nodes, feeds, folds, watches = {}, {}, {}, {}
+nodes, feeds, folds, views, watches = {}, {}, {}, {}, {}
 # By node and name: the term, and what resigns.
 leads = {}
 
@@ -111,6 +111,29 @@ def fold(node, name, key):
     )
 
 
+def view(node, name, what, key):
+    steps = views[name] = queue.SimpleQueue()
+    handlers = {
+        step: lambda it, step=step: steps.put(
+            f"{step} {encode(it.member)} {encode(it.key)} {show(it.value)}"
+        )
+        for step in ("added", "changed", "removed")
+    }
+    make = {"key": node.view, "prefix": node.view_prefix, "shared": node.view_shared}[what]
+    feeds[name] = make(key, **handlers)
+
+
+def entries(node, what, prefix):
+    found = node.shared_entries(prefix) if what == "shared" else node.entries(prefix)
+    return " ".join(f"{encode(it.member)}/{encode(it.key)}" for it in found) or "none"
+
+
+def rank(node, key, count, tag, spread):
+    how = {"count": int(count), "tag": tag or None, "zones": spread == "zones"}
+    ids = " ".join(encode(member.id) for member in node.owners(key, **how))
+    return f"{ids} {node.owner_place(key, **how)} {str(node.owns(key, **how)).lower()}"
+
+
 def consensus(node, watch, key, field=None, *also):
     watches[watch] = node.consensus(key, field, also=dict([also]) if also else None)
 
@@ -199,6 +222,9 @@ COMMANDS = {
     "merged": lambda node, key, how: show(node.merged(key, Merge[how.upper()])),
     "subscribe_merged": subscribe_merged,
     "fold": fold,
+    "view": view,
+    "entries": entries,
+    "rank": rank,
     "set_statistic": set_statistic,
     "statistic": statistic,
     "consensus": consensus,
@@ -233,6 +259,8 @@ def run(command, name, *words):
         return next_agreed(watches[name], *words)
     if command == "folded":
         return show(folds[name].get())
+    if command == "viewed":
+        return views[name].get()
     if command == "unsubscribe":
         return feeds[name].close()
     return COMMANDS[command](nodes[name], *words)

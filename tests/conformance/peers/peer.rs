@@ -8,7 +8,8 @@ use std::time::Duration;
 
 use cluster_gossip::{
     Agreement, Ban, BanOptions, Candidate, Changes, Config, Consensus, Entry, ErrorKind, Event,
-    EventKinds, Filter, Holders, LeaderOptions, Merge, Node, SetOptions, Subscription, Value,
+    EventKinds, Filter, Holders, LeaderOptions, Merge, Node, OwnerOptions, Query, SetOptions,
+    Subscription, Value, ViewChange,
 };
 use prost::Message;
 
@@ -182,6 +183,28 @@ fn get(node: &Node, member: &str, key: &str) -> Answer {
     Ok(show(entry.and_then(|entry| entry.value())))
 }
 
+fn entries(node: &Node, what: &str, prefix: &str) -> Answer {
+    let found = match what {
+        "shared" => node.get_shared_prefix(prefix)?,
+        _ => node.get(Query::prefix(prefix))?,
+    };
+    let name = |entry: &Entry| format!("{}/{}", encode(entry.member()), encode(entry.key()));
+    Ok(or(found.iter().map(name).collect::<Vec<_>>().join(" "), "none"))
+}
+
+fn rank(node: &Node, key: &str, count: usize, tag: &str, spread: &str) -> Answer {
+    let mut options = OwnerOptions::new().count(count);
+    if let Some((name, value)) = tag.split_once('=') {
+        options = options.tag(name, value);
+    }
+    if spread == "zones" {
+        options = options.zones();
+    }
+    let ids: Vec<_> = node.owners_with(key, &options)?.iter().map(|it| encode(it.id())).collect();
+    let place = node.owner_place(key, &options)?;
+    Ok(format!("{} {} {}", ids.join(" "), place.unwrap_or(0), place.is_some()))
+}
+
 /// The commands for owners, the name of a leader, and shared values.
 fn coordinate(node: &Node, verb: &str, words: &[&str]) -> Answer {
     Ok(match (verb, words) {
@@ -189,6 +212,7 @@ fn coordinate(node: &Node, verb: &str, words: &[&str]) -> Answer {
             let owners = node.owners(key, count.parse()?)?;
             owners.iter().map(|owner| encode(owner.id())).collect::<Vec<_>>().join(" ")
         }
+        ("rank", [key, count, tag, spread]) => rank(node, key, count.parse()?, tag, spread)?,
         ("owns", [key]) => node.owns(key)?.to_string(),
         ("leader", [name]) => node.leader(name)?.map_or("none".into(), |one| encode(one.id())),
         ("share", [key, kind, word]) => {
@@ -205,14 +229,36 @@ fn merge(how: &str) -> Result<Merge, &'static str> {
     Merge::ALL.into_iter().chain(Merge::REAL).find(is_named).ok_or("a way to merge")
 }
 
-fn fold(node: &Node, key: &str) -> cluster_gossip::Result<(Subscription, Receiver<i64>)> {
+/// The callback of a fold or a view, and the answers that it has produced.
+type Mailbox = (Subscription, Receiver<String>);
+
+fn view(node: &Node, what: &str, key: &str) -> cluster_gossip::Result<Mailbox> {
+    let view = match what {
+        "key" => node.view(key),
+        "prefix" => node.view_prefix(key),
+        _ => node.view_shared(key),
+    };
+    let (sender, steps) = channel();
+    let subscription = view.on_change(move |change| {
+        let (step, entry) = match change {
+            ViewChange::Added(entry) => ("added", entry),
+            ViewChange::Changed(entry) => ("changed", entry),
+            ViewChange::Removed(entry) => ("removed", entry),
+        };
+        let (member, key) = (encode(entry.member()), encode(entry.key()));
+        _ = sender.send(format!("{step} {member} {key} {}", show(entry.value())));
+    })?;
+    Ok((subscription, steps))
+}
+
+fn fold(node: &Node, key: &str) -> cluster_gossip::Result<Mailbox> {
     let factor =
         |entry: &Entry| if let Some(Value::Int(value)) = entry.value() { value } else { 1 };
     let (sender, products) = channel();
     let subscription = node.on_fold(
         key,
         move |entries| entries.iter().map(factor).product(),
-        move |product| _ = sender.send(*product),
+        move |product: &i64| _ = sender.send(format!("int {product}")),
     )?;
     Ok((subscription, products))
 }
@@ -261,12 +307,12 @@ fn topology(node: &Node) -> Answer {
     Ok(members.iter().map(|member| encode(member.id())).collect::<Vec<_>>().join(" "))
 }
 
-/// The nodes, subscriptions, folds and watches by name.
+/// The nodes, subscriptions, folds, views and watches by name.
 #[derive(Default)]
 struct Peer {
     nodes: HashMap<String, Node>,
     feeds: HashMap<String, Changes>,
-    folds: HashMap<String, (Subscription, Receiver<i64>)>,
+    mailboxes: HashMap<String, Mailbox>,
     watches: HashMap<String, Consensus>,
     /// By node and name, with the term.
     leads: HashMap<(String, String), (Candidate, u64)>,
@@ -297,9 +343,12 @@ impl Peer {
                 self.feeds.insert(name.into(), changes);
             }
             ["fold", node, name, key] => {
-                self.folds.insert(name.into(), fold(&self.nodes[node], key)?);
+                self.mailboxes.insert(name.into(), fold(&self.nodes[node], key)?);
             }
-            ["folded", name] => return Ok(format!("int {}", self.folds[name].1.recv()?)),
+            ["view", node, name, what, key] => {
+                self.mailboxes.insert(name.into(), view(&self.nodes[node], what, key)?);
+            }
+            ["folded" | "viewed", name] => return Ok(self.mailboxes[name].1.recv()?),
             ["consensus", node, name, ref on @ ..] => {
                 self.watches.insert(name.into(), self.nodes[node].consensus(agreement(on)?)?);
             }
@@ -312,7 +361,7 @@ impl Peer {
                 return self.elect(verb, (node.into(), name.into()), words);
             }
             [
-                verb @ ("owners" | "owns" | "leader" | "share" | "unshare" | "get_shared"),
+                verb @ ("owners" | "rank" | "owns" | "leader" | "share" | "unshare" | "get_shared"),
                 name,
                 ref words @ ..,
             ] => {
@@ -369,6 +418,7 @@ impl Peer {
             ("delete", [key]) => drop(node.delete(key)?),
             ("get", [member, key]) => return get(node, member, key),
             ("count", [key]) => return Ok(node.get(key)?.len().to_string()),
+            ("entries", [what, prefix]) => return entries(node, what, prefix),
             ("reconfigure", [name, value]) => node.reconfigure(name, value)?,
             ("ban", [id]) => node.ban(id)?,
             ("ban_for", [id, reason, ms]) => {

@@ -25,6 +25,9 @@ internal static class Peer
     private static readonly Dictionary<string, BlockingCollection<long>> Folds =
         new Dictionary<string, BlockingCollection<long>>();
 
+    private static readonly Dictionary<string, BlockingCollection<string>> Views =
+        new Dictionary<string, BlockingCollection<string>>();
+
     private static Leadership lead;
 
     private static void Main()
@@ -151,6 +154,19 @@ internal static class Peer
                 return null;
             case "folded":
                 return Show(Folds[name].Take());
+            case "view":
+                View(node, words[0], words[1], words[2]);
+                return null;
+            case "viewed":
+                return Views[name].Take();
+            case "entries":
+                IEnumerable<Entry> entries =
+                    words[0] == "shared" ? node.SharedEntries(words[1]) : node.Entries(words[1]);
+                return OrElse(string.Join(" ",
+                    entries.Select(each => Encode(each.Member) + "/" + Encode(each.Key))), "none");
+            case "rank":
+                return Rank(node, words[0], int.Parse(words[1], Invariant),
+                    OrElse(words[2], null), words[3] == "zones");
             case "unban":
                 node.Unban(words[0]);
                 return null;
@@ -266,6 +282,24 @@ internal static class Peer
         }
         Feeds[words[0]] = node.Follow(words[1], after);
         Events[words[0]] = Feeds[words[0]].GetEnumerator();
+    }
+
+    private static void View(Node node, string name, string what, string key)
+    {
+        BlockingCollection<string> steps = Views[name] = new BlockingCollection<string>();
+        Action<Change> Note(string step) => change =>
+            steps.Add($"{step} {Encode(change.Member)} {Encode(change.Key)} {Show(change.Value)}");
+        Action<Change> added = Note("added"), changed = Note("changed"), removed = Note("removed");
+        _ = what == "key" ? node.View(key, added, changed, removed)
+            : what == "shared" ? node.ViewShared(key, added, changed, removed)
+            : (IDisposable)node.ViewPrefix(key, added, changed, removed);
+    }
+
+    private static string Rank(Node node, string key, int count, string tag, bool zones)
+    {
+        return string.Join(" ", node.Owners(key, count, tag, zones).Select(each => Encode(each.Id)))
+            + " " + node.OwnerPlace(key, count, tag, zones).ToString(Invariant)
+            + (node.Owns(key, count, tag, zones) ? " true" : " false");
     }
 
     private static long Multiply(IReadOnlyDictionary<string, Entry> entries)

@@ -31,6 +31,7 @@ var (
 	nodes   = map[string]*cg.Node{}
 	feeds   = map[string]feed{}
 	folds   = map[string]func() (cg.Int, error, bool){}
+	views   = map[string]chan string{}
 	watches = map[string]*cg.Consensus{}
 	ctx     = context.Background()
 )
@@ -285,6 +286,42 @@ func multiply(entries map[string]cg.Entry) cg.Int {
 	return product
 }
 
+func view(node *cg.Node, name, what, key string) (err error) {
+	steps := make(chan string, 100)
+	views[name] = steps
+	note := func(step string) func(cg.Change) {
+		return func(it cg.Change) {
+			words := []string{step, encode(it.Member), encode(it.Key), show(it.Value)}
+			steps <- strings.Join(words, " ")
+		}
+	}
+	handlers := cg.ViewHandlers{
+		Added: note("added"), Changed: note("changed"), Removed: note("removed"),
+	}
+	switch what {
+	case "key":
+		_, err = node.View(key, handlers)
+	case "prefix":
+		_, err = node.ViewPrefix(key, handlers)
+	default:
+		_, err = node.ViewShared(key, handlers)
+	}
+	return err
+}
+
+func listEntries(node *cg.Node, what, prefix string) (string, error) {
+	read := func(prefix string) ([]cg.Entry, error) { return node.Entries(prefix) }
+	if what == "shared" {
+		read = node.SharedEntries
+	}
+	entries, err := read(prefix)
+	var words []string
+	for _, entry := range entries {
+		words = append(words, encode(entry.Member)+"/"+encode(entry.Key))
+	}
+	return orElse(strings.Join(words, " "), "none"), err
+}
+
 func consensus(node *cg.Node, name string, words []string) error {
 	on := cg.Agreement{KeyPart: cg.KeyPart{Key: words[0]}}
 	if len(words) > 1 {
@@ -401,6 +438,14 @@ func run(command, name string, words []string) (string, error) {
 	case "folded":
 		product, err, _ := folds[name]()
 		return show(product), err
+	case "view":
+		return "", view(node, words[0], words[1], words[2])
+	case "viewed":
+		return <-views[name], nil
+	case "entries":
+		return listEntries(node, words[0], words[1])
+	case "rank":
+		return rank(node, words[0], int(integer(words[1])), words[2], words[3])
 	case "unban":
 		return "", node.Unban(words[0])
 	case "bans":
@@ -428,7 +473,7 @@ func run(command, name string, words []string) (string, error) {
 	case "topology":
 		return topology(node)
 	case "owners":
-		return owners(node, words[0], int(integer(words[1])))
+		return owners(node, words[0], cg.Replicas(int(integer(words[1]))))
 	case "owns":
 		owns, err := node.Owns(words[0])
 		return fmt.Sprint(owns), err

@@ -4,6 +4,8 @@ package main
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"strings"
 	"time"
 
@@ -25,13 +27,27 @@ type term struct {
 
 var terms = map[seat]term{}
 
-func owners(node *cg.Node, key string, count int) (string, error) {
-	members, err := node.Owners(key, cg.Replicas(count))
+func owners(node *cg.Node, key string, options ...cg.OwnerOption) (string, error) {
+	members, err := node.Owners(key, options...)
 	var ids []string
 	for _, member := range members {
 		ids = append(ids, encode(member.ID))
 	}
 	return orElse(strings.Join(ids, " "), "none"), err
+}
+
+func rank(node *cg.Node, key string, count int, tag, spread string) (string, error) {
+	options := []cg.OwnerOption{cg.Replicas(count)}
+	if tag != "" {
+		options = append(options, cg.Tagged(tag))
+	}
+	if spread == "zones" {
+		options = append(options, cg.OverZones())
+	}
+	ids, idsErr := owners(node, key, options...)
+	place, placeErr := node.OwnerPlace(key, options...)
+	owns, ownsErr := node.Owns(key, options...)
+	return fmt.Sprint(ids, " ", place, " ", owns), errors.Join(idsErr, placeErr, ownsErr)
 }
 
 func lead(node *cg.Node, name string, quorum int) error {
