@@ -70,9 +70,10 @@ class Namespace(contextlib.ExitStack):
         # `ip` accepts this PID as the name of the namespace.
         self.pid = self._keeper.pid
         user = [] if is_root else ["--user", "--preserve-credentials"]
+        enter = ["nsenter", f"--target={self.pid}", "--net", *user]
         # The start of a command line that runs in the namespace. Each command gets private mounts,
         # so it can replace /etc/resolv.conf, for example, without affecting another process.
-        self.prefix = ["nsenter", f"--target={self.pid}", "--net", *user, "unshare", "--mount"]
+        self.prefix: list[str] = [*enter, "unshare", "--mount"]
 
     # ---- programs
 

@@ -69,7 +69,7 @@ class Wire:
         ours, theirs = socket.socketpair()
         with ours, theirs:
             command = [*namespace.prefix, sys.executable, "-IS", "-c", OPEN_TAP]
-            subprocess.run(command, stdin=theirs, timeout=LIMIT_SECONDS, check=True)
+            subprocess.run(command, stdin=theirs.fileno(), timeout=LIMIT_SECONDS, check=True)
             (port,) = socket.recv_fds(ours, 1, 1)[1]
         self._ports.append(port)
         self._poll.register(port, select.EPOLLIN)
