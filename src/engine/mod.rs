@@ -622,6 +622,7 @@ impl Engine {
         self.roster.iter().try_for_each(|roster| roster.check_invariants(cx))?;
         self.bans.check_invariants(cx)?;
         self.carrier.check_invariants(cx)?;
+        self.messaging.check_invariants()?;
         if self.observes() {
             return Ok(()); // the other rooms are not in use
         }

@@ -240,6 +240,7 @@ impl Detector {
     /// Declares a member dead and announces it.
     pub(super) fn declare_dead(&mut self, cx: &mut Context, life: LifeId, cause: Cause) {
         let me = cx.me();
+        debug_assert_ne!(life, me, "a node never declares itself dead");
         let Some(member) = cx.members.get_mut(life) else { return };
         if member.claim.status == MemberStatus::Dead {
             return; // two probes can fail at once

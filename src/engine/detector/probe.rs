@@ -176,6 +176,7 @@ impl Probes {
 
     /// Sets the timer.
     pub(super) fn schedule(&self, cx: &mut Context) {
+        debug_assert_eq!(self.due.len(), self.open.len(), "each open probe has one timeout");
         cx.timers.set(Timer::Probe, self.next_timeout());
     }
 
@@ -269,6 +270,7 @@ impl Probes {
 
     /// Sends a probe, unless too many are open.
     pub(super) fn start(&mut self, cx: &mut Context, target: LifeId, reason: ProbeReason) {
+        debug_assert_ne!(target, cx.me(), "a node never probes itself");
         let max =
             if matches!(reason, ProbeReason::Relay { .. }) { RELAYED_MAX } else { PROBES_MAX };
         if self.open.len() >= max {

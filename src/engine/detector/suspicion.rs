@@ -154,6 +154,7 @@ impl Suspicions {
     }
 
     fn schedule(&self, cx: &mut Context) {
+        debug_assert_eq!(self.due.len(), self.all.len(), "each suspicion has one timeout");
         cx.timers.set(Timer::Suspicion, self.next_timeout());
     }
 
@@ -282,6 +283,11 @@ impl Suspicions {
             self.change(life, |s| s.contact_at = cx.now + queued.max(interval * turns));
             due
         } else if is_own {
+            debug_assert_eq!(
+                cx.members.claim(life).map(|claim| claim.incarnation),
+                Some(suspicion.incarnation),
+                "a member that has refuted is not declared dead"
+            );
             self.remove(life);
             SuspicionDue::Dead(life, cause)
         } else {

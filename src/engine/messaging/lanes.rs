@@ -305,4 +305,17 @@ impl Lanes {
         });
         cx.store.messages.reception.set_incomplete(self.memory.used());
     }
+
+    /// Checks the agenda and the reassembly memory against the lanes.
+    pub(super) fn check_invariants(&self) -> Result<(), String> {
+        let due = self.lanes.iter().map(|(life, lane)| (lane.due, *life));
+        if due.filter(|(due, _)| *due != Time::NEVER).collect::<BTreeSet<_>>() != self.agenda {
+            return Err("the agenda differs from the lanes' timeouts".to_owned());
+        }
+        let used: usize = self.lanes.values().map(|lane| lane.receiver.memory_used()).sum();
+        if used != self.memory.used() {
+            return Err("the counted reassembly memory differs from the lanes' memory".to_owned());
+        }
+        Ok(())
+    }
 }

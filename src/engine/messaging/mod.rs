@@ -73,6 +73,11 @@ impl Messaging {
         }
     }
 
+    /// Checks the indexes and counters of the lanes.
+    pub(crate) fn check_invariants(&self) -> Result<(), String> {
+        self.lanes.check_invariants()
+    }
+
     pub(crate) fn on_rows(&mut self, cx: &Context, peer: LifeId, rows: &[DigestRow]) {
         self.listening.on_rows(cx, peer, rows);
     }

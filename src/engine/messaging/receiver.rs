@@ -132,6 +132,11 @@ impl Receiver {
         self.refused > 0
     }
 
+    /// The lane's part of [`Memory::used`].
+    pub(super) fn memory_used(&self) -> usize {
+        self.reserved + self.early.values().map(|bytes| bytes.len() + EARLY_OVERHEAD).sum::<usize>()
+    }
+
     /// Whether the lane holds memory that other senders may wait for.
     pub(super) fn has_reservation(&self) -> bool {
         self.reserved > 0
@@ -240,6 +245,7 @@ impl Receiver {
     }
 
     fn allocate(&mut self, size: usize, memory: &mut Memory) -> bool {
+        debug_assert_eq!(self.reserved, 0, "a lane has at most one reservation");
         if self.partial.try_reserve_exact(size).is_err() {
             return false;
         }
@@ -255,6 +261,7 @@ impl Receiver {
     }
 
     fn skip_to(&mut self, offset: u64, memory: &mut Memory) {
+        debug_assert!(offset > self.next, "a stream never rewinds, which would repeat messages");
         self.take_partial(memory);
         let early = std::mem::take(&mut self.early);
         memory.early -= early.values().map(|bytes| bytes.len() + EARLY_OVERHEAD).sum::<usize>();
