@@ -188,6 +188,24 @@ pub fn check(world: &World, bounds: Bounds) -> Result<(), String> {
     Ok(())
 }
 
+/// Runs until no member lists a process that has ended, and fails if that exceeds [`Bounds::gone`].
+///
+/// A cluster is not idle before then, even if its running members agree on all entries. Suppose
+/// that A returns from a long pause, and still suspects C, which B has never met. Until A declares
+/// C dead, each comparison finds that difference, and B tries to validate C's address.
+pub fn await_detection(world: &mut World) -> Result<(), String> {
+    let is_detected = |world: &World| {
+        let ended = || world.nodes.iter().filter(|node| node.ended.is_some());
+        let lists = |at: usize, subject: &SimNode| {
+            world.nodes[at].store.members.status(subject.nonce).is_present()
+        };
+        world.members().into_iter().all(|at| !ended().any(|subject| lists(at, subject)))
+    };
+    let bounds = Bounds::of(world);
+    world.run_until(bounds.gone, Duration::from_millis(500), is_detected);
+    check(world, bounds)
+}
+
 /// Checks what an observer holds of a member whose departure was acknowledged: that it has left, or
 /// nothing.
 pub fn held_left(

@@ -21,7 +21,7 @@ use super::membership::{self, Bounds, Flaps, View};
 use super::subscriber::{Change, Subscriber};
 use super::{Oracle, Seals, aftermath, agreement, bans, consensus, observing, topology};
 use crate::checks;
-use crate::run::{SECOND, at_rest};
+use crate::run::{MS, SECOND, at_rest, cluster};
 use crate::world::{Network, START, World};
 
 fn fails<T: std::fmt::Debug>(result: Result<T, String>, word: &str) {
@@ -358,6 +358,26 @@ fn busy_pair_in_quiet_second_is_reported() {
         world.run(Duration::from_millis(4));
     }
     fails(checks::quiet_pair(&world, 0), "quiet");
+}
+
+/// Only the seed has met the lost newcomer, so the others cannot validate its address.
+#[test]
+fn cluster_is_quiet_only_after_the_last_exit_is_detected() {
+    let mut world = World::new(1, Network::default());
+    world.base.suspicion_silent = 12 * SECOND;
+    world.base.gossip_interval = 50 * MS;
+    cluster(&mut world, 3);
+    world.run(10 * SECOND);
+    let newcomer = world.start("newcomer", &[0], |_| ());
+    assert!(world.run_until(SECOND, MS / 10, |w| w.nodes[0].store.members.present() == 4));
+    world.lose_host(newcomer);
+    world.run(5 * SECOND);
+    assert!(world.converged());
+    fails(checks::quiet(&mut world), "quiet");
+
+    membership::await_detection(&mut world).expect("the seed detects the loss in time");
+    world.run(SECOND);
+    checks::quiet(&mut world).expect("the member lists are equal");
 }
 
 /// Starts 30 members and an observer. The warnings of all members are just beginning to expire.

@@ -337,6 +337,7 @@ impl Run<'_> {
         // A stopped process may agree by chance. Wait until all processes run.
         self.world
             .run_until(PAUSE_MAX, 100 * MS, |w| w.members().into_iter().all(|n| !w.is_paused(n)));
+        membership::await_detection(&mut self.world)?;
         self.world.run(checks::spreads_within(&self.world).max(5 * SECOND));
         // An entry may have expired at its owner a moment ago. Readers follow within one trip.
         self.world.run_until(100 * MS, 5 * MS, World::converged);
