@@ -50,7 +50,8 @@ def build(platform: Platform) -> None:
         CARGO_ENCODED_RUSTFLAGS="\x1f".join(flags),
         CARGO_INCREMENTAL="0",
         CARGO_PROFILE_RELEASE_DEBUG="0",
-        # Packages are built once, so the time for LTO does not matter here.
+        # Packages are built once, so the time for one codegen unit and LTO does not matter here.
+        CARGO_PROFILE_RELEASE_CODEGEN_UNITS="1",
         CARGO_PROFILE_RELEASE_LTO="thin",
         CARGO_PROFILE_RELEASE_STRIP="symbols",
         MACOSX_DEPLOYMENT_TARGET=f"{MACOS}.0",

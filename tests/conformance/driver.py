@@ -19,7 +19,7 @@ HERE = pathlib.Path(__file__).resolve().parent
 sys.path.append(str(HERE.parent))
 
 from lab import Process
-from support.checkout import INCLUDE, IS_BUILT, LINK, RELEASE, ROOT
+from support.checkout import EXAMPLES, INCLUDE, IS_BUILT, LINK, ROOT
 from support.waiting import LIMIT_SECONDS, until
 
 BUILD = ROOT / "build" / "hosts"
@@ -37,7 +37,7 @@ PEERS = {
         f"{CXX} -fno-exceptions -fno-rtti -o {BUILD}/plain",
         f"{BUILD}/plain",
     ),
-    "Rust": ("cargo build --release --locked --quiet --example peer", f"{RELEASE}/examples/peer"),
+    "Rust": ("cargo build --locked --quiet --example peer", f"{EXAMPLES}/peer"),
     "Python": ("true", f"{sys.executable} {HERE}/peers/peer.py"),
     "Go": (f"{GO} -o {BUILD}/go .", f"{BUILD}/go"),
     "C#": (f"{ROOT}/bindings/csharp/build.sh peer", f"{DOTNET} {ROOT}/build/csharp/peer.exe"),
@@ -136,7 +136,7 @@ def play(*peers):
         verb, name, *words = command.split(" ")
         if verb == "open":
             home[name] = next(turns)
-        elif verb in ("subscribe", "subscribe_merged", "follow", "fold", "consensus"):
+        elif verb in ("subscribe", "subscribe_merged", "follow", "fold", "view", "consensus"):
             home[words[0]] = home[name]
         elif verb == "lead":
             term = Term(home[name], name, *words)

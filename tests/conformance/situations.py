@@ -10,7 +10,7 @@ import subprocess
 import sys
 
 from driver import BUILD, DOTNET, RACE
-from support.checkout import INCLUDE, LINK, RELEASE, ROOT
+from support.checkout import EXAMPLES, INCLUDE, LINK, ROOT
 
 LEFT, DEAD = "left", "dead"
 # The library cannot send the notice if the exiting thread holds one of its locks.
@@ -119,8 +119,8 @@ LANGUAGES = {
         differs={"uncaught": (-6, DEAD), "exit-on-signal": (3, EITHER)},
     ),
     "Rust": Language(
-        "cargo build --release --locked --quiet --example guest",
-        f"{RELEASE}/examples/guest",
+        "cargo build --locked --quiet --example guest",
+        f"{EXAMPLES}/guest",
         differs={"uncaught": (101, LEFT)},
         impossible={
             "interrupted-open": "only futures can be cancelled, and opening is none",

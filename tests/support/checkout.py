@@ -10,6 +10,8 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
 RELEASE = ROOT / "target" / "release"
+# The Rust test programs use the build of `cargo test`, which checks the library's assertions.
+EXAMPLES = ROOT / "target" / "debug" / "examples"
 BINDING = str(ROOT / "bindings" / "python" / "src")
 # The compiler and linker options for C and C++ programs.
 INCLUDE = f"-Wall -Wextra -Werror -I{ROOT}/include -I{ROOT}/bindings/cpp"

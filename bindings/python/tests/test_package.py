@@ -64,11 +64,10 @@ def test_wheel_contains_the_library_and_works_alone(tmp_path: Path) -> None:
         wheel.name,
     )
     names = zipfile.ZipFile(wheel).namelist()
-    # Without debug information it has a fraction of this size.
-    assert (
-        zipfile.ZipFile(wheel).getinfo("cluster_gossip/_native/libcluster_gossip.so").file_size
-        < 8 << 20
-    )
+    # The library is stripped: it has neither a symbol table nor debug information.
+    library = zipfile.ZipFile(wheel).extract("cluster_gossip/_native/libcluster_gossip.so", tmp_path)
+    sections = run("readelf", "--section-headers", "--wide", library)
+    assert ".dynsym" in sections and not re.search(r"\.symtab|\.debug_info", sections), sections
     assert "cluster_gossip/py.typed" in names
     target = tmp_path / "installed"
     pip = [

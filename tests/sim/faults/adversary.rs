@@ -520,22 +520,4 @@ mod tests {
         assert_eq!(run(3), run(3));
         assert_ne!(run(3), run(4));
     }
-
-    /// `make test` runs the protocol tests in a release build, which has no assertions. It runs
-    /// this test in a debug build.
-    #[test]
-    fn all_workloads_violate_no_assertion() {
-        let workloads = Workload::ALL.to_vec();
-        let how = Adversary {
-            members: 4,
-            time: 10 * SECOND,
-            faults: 10,
-            workloads,
-            ..Default::default()
-        };
-        for seed in crate::run::seeds(3) {
-            println!("seed {seed}");
-            crate::run::must(seed, run(seed, &how.clone().odd_sealed(seed)));
-        }
-    }
 }
