@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Builds the simulator's command and runs it: tools/simulate.sh --help
-# For long runs, SIM_PROFILE=checked is fully optimized. SIM_PROFILE=release also omits assertions.
+# SIM_PROFILE=release omits the engine's assertions, for measurements.
 set -euo pipefail
 root=$(cd "$(dirname "$0")/.." && pwd)
 unset CARGO_TARGET_DIR CARGO_BUILD_TARGET

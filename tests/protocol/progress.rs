@@ -1,11 +1,10 @@
-//! The progress checks: the incidents that they judge, and their share of excuses.
+//! The progress checks: the incidents that they judge.
 
+use gossip_sim::checks::progress::Check;
 use gossip_sim::checks::progress::latency::Carrier;
-use gossip_sim::checks::progress::{Check, Excuse, Tally};
 use gossip_sim::faults::adversary::{self, Adversary};
 use gossip_sim::faults::{Disturbance, Drill, HostDrill, Role, StreamDrill, Workload};
-use gossip_sim::run::{MS, SECOND, must, seeds, seeds_in};
-use gossip_sim::world::pool;
+use gossip_sim::run::{MS, must, seeds};
 
 /// A drill, the workload whose check judges it, and the cluster's size.
 #[derive(Clone, Copy, Debug)]
@@ -96,48 +95,5 @@ fn election_on_three_hosts_survives_the_loss_of_one() {
         for drill in drills {
             three_hosts(drill).run(seed);
         }
-    }
-}
-
-/// Sums the verdicts of runs like those of `make sim-workloads`.
-fn soak(count: u64) -> Tally {
-    let workloads = Workload::ALL.to_vec();
-    let how =
-        Adversary { members: 8, time: 40 * SECOND, faults: 20, workloads, ..Adversary::default() };
-    let seeds = seeds_in(0..count);
-    let outcome = pool::seeds(seeds.start, seeds.end - seeds.start, 1, None, |seed| {
-        let how = how.swarm(seed);
-        adversary::run(seed, &how).map_err(|why| format!("{why}\n{}", how.command(seed)))
-    });
-    assert!(outcome.failures.is_empty(), "{:#?}", outcome.failures);
-    let tally = Tally::sum(outcome.done.iter().map(|(_, report)| &report.progress));
-    println!("seeds {seeds:?}: {tally}");
-    tally
-}
-
-/// The largest share of a check's cases that an excuse may cover. A check that excuses most of its
-/// cases proves nothing.
-fn share_max(excuse: Excuse) -> f64 {
-    match excuse {
-        Excuse::TooFewCandidates => 0.1,
-        Excuse::MostVotersVanished => 0.1,
-        Excuse::VotersVanishedAndCrashed | Excuse::NoVoterRemains => 0.03,
-        Excuse::SenderCrashed => 0.05,
-        Excuse::SenderLeftUnheard => 0.01,
-        Excuse::NoSyncedContact => 0.1,
-    }
-}
-
-#[test]
-#[ignore = "slow"]
-fn random_runs_need_few_excuses() {
-    let tally = soak(300);
-    for check in
-        [Check::Elections, Check::Messages, Check::Requests, Check::Joining, Check::Latency]
-    {
-        assert!(tally.cases.get(&check) > Some(&20), "{check:?} has too few cases");
-    }
-    for excuse in tally.excused.keys().copied() {
-        assert!(tally.share(excuse) <= share_max(excuse), "{excuse:?} covers too many cases");
     }
 }

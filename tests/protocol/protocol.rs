@@ -3,7 +3,7 @@
 //! `cargo test --profile sim -p gossip-protocol-tests NAME` runs the tests whose path contains
 //! NAME. A failing run prints its seed. See `docs/internals/simulation.md`.
 //!
-//! Long and large runs, further seeds and all of [`figures`] are ignored as slow. Add
+//! Long and large runs and all of [`figures`] are ignored as slow. Add
 //! `-- --include-ignored` to run them too.
 
 mod adversary;

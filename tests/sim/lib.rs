@@ -9,6 +9,7 @@
 //! | [`world`] | processes, network, names and the agenda of what happens when |
 //! | [`faults`] | kinds of fault, and the adversary that draws them |
 //! | [`checks`] | what must hold in every run |
+//! | [`search`] | the seed search: a CPU budget and a weighted table of configurations |
 //! | [`measure`] | figures of one value, and of many writers |
 //! | [`figures`] | limits for the median of a figure over several seeds |
 //! | [`run`] | helpers of tests: start a cluster, wait for agreement, report the seed |
@@ -18,5 +19,6 @@ pub mod faults;
 pub mod figures;
 pub mod measure;
 pub mod run;
+pub mod search;
 pub mod surges;
 pub mod world;

@@ -31,9 +31,9 @@ mkdir -p "$out/raw"
 # Measure only this crate, so that its dependencies run at full speed.
 printf '#!/bin/sh\nexec "$@" -C instrument-coverage\n' >"$out/rustc"
 chmod +x "$out/rustc"
-export RUSTC_WORKSPACE_WRAPPER="$PWD/$out/rustc" CARGO_PROFILE_RELEASE_DEBUG=0
+export RUSTC_WORKSPACE_WRAPPER="$PWD/$out/rustc"
 export LLVM_PROFILE_FILE="$PWD/$out/raw/%p-%m.profraw"
-args=(--release --locked --target-dir "$out/target" --test protocol)
+args=(--profile sim --locked --target-dir "$out/target" -p gossip-protocol-tests)
 cargo test "${args[@]}" --no-run 2>&1 | tee "$out/build.log" | grep -v '^ *Compiling' || true
 # Lines of a failed test count too. Judging tests is the task of `make test-all`.
 SIM_SEEDS=${SIM_SEEDS:-16} cargo test "${args[@]}" -- --include-ignored >"$out/tests.log" 2>&1 ||

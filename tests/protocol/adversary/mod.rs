@@ -1,4 +1,5 @@
 //! Random faults of every kind, drawn from one seed. After the last one, all members must agree.
+//! These tests run a few fixed seeds; `make sim-search` runs new seeds.
 
 mod small;
 mod workloads;
@@ -86,28 +87,8 @@ fn adversary_with_20_members_ends_in_agreement() {
 }
 
 #[test]
-#[ignore = "slow"]
-fn adversary_with_20_members_ends_in_agreement_at_further_seeds() {
-    adversary(4..256, usual);
-}
-
-/// Few seeds, because each costs more than ten with 20 members. `make sim-soak MEMBERS=100` runs
-/// more.
-#[test]
-#[ignore = "slow"]
-fn adversary_with_100_members_ends_in_agreement() {
-    adversary(0..8, |seed| Adversary { members: 100, ..Adversary::default() }.odd_sealed(seed));
-}
-
-#[test]
 fn adversary_with_drawn_settings_ends_in_agreement() {
     adversary(0..6, drawn);
-}
-
-#[test]
-#[ignore = "slow"]
-fn adversary_with_drawn_settings_ends_in_agreement_at_further_seeds() {
-    adversary(6..64, drawn);
 }
 
 /// A member may answer an observer from another address than it advertises.
@@ -121,10 +102,4 @@ fn observers_of_members_with_two_ip_versions_end_in_agreement() {
 #[test]
 fn engine_invariants_hold_after_each_step() {
     adversary(0..4, checked);
-}
-
-#[test]
-#[ignore = "slow"]
-fn engine_invariants_hold_after_each_step_at_further_seeds() {
-    adversary(4..8, checked);
 }

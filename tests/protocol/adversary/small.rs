@@ -100,9 +100,3 @@ fn few_seeds_send_every_frame_and_run_every_mechanism() {
         assert!(missing.is_empty(), "these counters are 0 in all runs: {missing:?}");
     }
 }
-
-#[test]
-#[ignore = "slow"]
-fn swarm_of_2000_seeds_ends_in_agreement() {
-    adversary(0..2000, |seed| small().swarm(seed));
-}

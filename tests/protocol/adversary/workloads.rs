@@ -3,19 +3,9 @@
 use gossip_sim::faults::adversary::{Adversary, Report};
 use gossip_sim::faults::{Fault, OPERATIONS, Workload};
 use gossip_sim::run::SECOND;
-use gossip_sim::world::REGISTRY;
+use gossip_sim::search::table;
 
 use crate::adversary::{adversary, reports};
-
-fn all_workloads() -> Adversary {
-    let (members, time, faults, workloads) = (8, 40 * SECOND, 20, Workload::ALL.to_vec());
-    Adversary { members, time, faults, workloads, ..Adversary::default() }
-}
-
-/// The runs of `make sim-workloads`. Odd seeds are encrypted.
-fn together(seed: u64) -> Adversary {
-    all_workloads().swarm(seed)
-}
 
 /// Short runs of one workload under a few kinds of fault.
 fn focused(workload: Workload, members: usize, only: &[Fault]) -> Adversary {
@@ -55,26 +45,15 @@ fn assert_values_were_inherited(runs: &[Report]) {
 fn all_workloads_keep_their_guarantees_together() {
     assert_values_were_inherited(&reports(0..4, |seed| Adversary {
         invariants: seed < 2,
-        ..together(seed)
+        ..table::workloads(seed)
     }));
-}
-
-#[test]
-#[ignore = "slow"]
-fn all_workloads_keep_their_guarantees_at_further_seeds() {
-    let runs = reports(4..500, together);
-    assert_terms_were_checked(&runs, 10);
-    assert_roster_decided(&runs);
-    assert_values_were_inherited(&runs);
 }
 
 /// In this run, a member fetches the entries of a leaving writer that it has never listed.
 #[test]
 #[ignore = "slow"]
 fn holder_of_an_orphaned_journal_acknowledges_no_write() {
-    adversary(1_000_787..1_000_788, |seed| {
-        Adversary { small: true, ..all_workloads() }.swarm(seed)
-    });
+    adversary(1_000_787..1_000_788, table::workloads_small);
 }
 
 #[test]
@@ -117,14 +96,6 @@ fn routine_operations_lose_no_shared_value() {
     assert_values_were_inherited(&reports(0..8, |_| how.clone()));
 }
 
-#[test]
-#[ignore = "slow"]
-fn no_shared_value_is_lost_when_twenty_members_are_replaced_five_times() {
-    let how = Adversary { faults: 5, ..focused(Workload::Shared, 20, &[Fault::Rollout]) };
-    let runs = reports(0..20, |_| Adversary { time: 60 * SECOND, ..how.clone() });
-    assert_values_were_inherited(&runs);
-}
-
 /// Messages and requests alone, under the faults and settings that the seed draws.
 fn messaging(seed: u64) -> Adversary {
     let workloads = vec![Workload::Messages, Workload::Requests];
@@ -135,12 +106,6 @@ fn messaging(seed: u64) -> Adversary {
 #[test]
 fn messages_and_requests_keep_their_guarantees() {
     adversary(0..8, messaging);
-}
-
-#[test]
-#[ignore = "slow"]
-fn messages_and_requests_keep_their_guarantees_at_further_seeds() {
-    adversary(8..300, messaging);
 }
 
 /// In this run, the lanes on a saturated uplink finish seconds apart, and their RTTs show no queue.
@@ -182,9 +147,16 @@ fn value_spreads_in_time_without_rumors_and_with_a_fanout_of_one() {
 }
 
 #[test]
-#[ignore = "slow"]
 fn elections_with_a_registry_survive_any_lost_hosts() {
-    let settings = vec![("registry".to_owned(), REGISTRY.to_owned())];
-    let how = Adversary { settings, ..focused(Workload::Leases, 5, &[]) };
-    assert_terms_were_checked(&reports(0..200, |seed| how.swarm(seed)), 10);
+    adversary(0..4, table::registry);
+}
+
+#[test]
+fn elections_keep_their_guarantees_while_voters_change() {
+    adversary(0..4, table::elections);
+}
+
+#[test]
+fn shared_values_keep_their_guarantees() {
+    adversary(0..2, table::shared);
 }

@@ -20,6 +20,15 @@ pub struct Outcome<T> {
     pub failures: Vec<Failure>,
 }
 
+/// Calls `run`, and turns a panic into an error.
+pub fn catch_panic<T>(run: impl FnOnce() -> Result<T, String>) -> Result<T, String> {
+    catch_unwind(AssertUnwindSafe(run)).unwrap_or_else(|panic| {
+        let text = panic.downcast_ref::<&str>().map(ToString::to_string);
+        let text = text.or(panic.downcast_ref::<String>().cloned()).unwrap_or_default();
+        Err(format!("panic: {text}"))
+    })
+}
+
 /// Calls `run` for `count` seeds from `first` on, in as many threads as there are cores. Starts no
 /// further seed after `most` failures, or after `limit` of wall time. A panic counts as a failure.
 #[allow(clippy::disallowed_methods, reason = "limits the wall time of many runs")]
@@ -43,13 +52,7 @@ pub fn seeds<T: Send>(
             {
                 return;
             }
-            let result = catch_unwind(AssertUnwindSafe(|| run(seed))).unwrap_or_else(|panic| {
-                let text = panic.downcast_ref::<&str>().map(ToString::to_string);
-                Err(format!(
-                    "panic: {}",
-                    text.or(panic.downcast_ref::<String>().cloned()).unwrap_or_default()
-                ))
-            });
+            let result = catch_panic(|| run(seed));
             let mut outcome = outcome.lock().expect("no run holds it");
             match result {
                 Ok(value) => outcome.done.push((seed, value)),

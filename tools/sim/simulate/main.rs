@@ -7,6 +7,7 @@ mod figures;
 mod large;
 mod members;
 mod options;
+mod search;
 
 use std::process::ExitCode;
 use std::time::{Duration, Instant};
@@ -17,13 +18,16 @@ use cluster_gossip::config::settings::Settings;
 use figures::Figures;
 use gossip_sim::surges;
 use gossip_sim::world::World;
-use options::{Begin, Options, Scenario};
+use options::{Begin, Command, Options, Scenario};
 
 const MS: Duration = Duration::from_millis(1);
 const SECOND: Duration = Duration::from_secs(1);
 
 fn main() -> ExitCode {
     let options = Options::parse();
+    if let Some(Command::Search(search)) = &options.command {
+        return search::run(search);
+    }
     let start = Instant::now();
     let mut figures = Figures::default();
     let result = match options.scenario {

@@ -2,15 +2,17 @@
 
 use std::time::Duration;
 
-use clap::{Parser, ValueEnum};
+use clap::{Parser, Subcommand, ValueEnum};
 use gossip_sim::faults::{FAULTS, Fault, Workload};
 use gossip_sim::world::{Latency, Network, Regions};
 
 /// Simulates a cluster: virtual time, one seed for everything, the engine and the encoded packets
 /// of the real library.
 #[derive(Clone, Debug, Parser)]
-#[command(name = "simulate", max_term_width = 100)]
+#[command(name = "simulate", max_term_width = 100, args_conflicts_with_subcommands = true)]
 pub struct Options {
+    #[command(subcommand)]
+    pub command: Option<Command>,
     #[arg(long, value_enum, default_value = "spread")]
     pub scenario: Scenario,
     /// Number of members (100; adversary 20)
@@ -131,6 +133,12 @@ pub struct Options {
     /// Draws the figures
     #[arg(long, value_name = "FILE")]
     pub svg: Option<String>,
+}
+
+/// Commands other than running a scenario.
+#[derive(Clone, Debug, Subcommand)]
+pub enum Command {
+    Search(crate::search::Options),
 }
 
 /// Scenarios of the simulation.

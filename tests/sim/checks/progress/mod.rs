@@ -45,7 +45,7 @@ pub enum Excuse {
 
 impl Excuse {
     /// The check whose cases this excuse applies to.
-    pub fn check(self) -> Check {
+    pub const fn check(self) -> Check {
         match self {
             Excuse::TooFewCandidates
             | Excuse::MostVotersVanished
