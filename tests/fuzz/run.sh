@@ -11,7 +11,7 @@ cd "$(dirname "$0")/../.."
 unset CARGO_TARGET_DIR CARGO_BUILD_TARGET RUSTFLAGS
 export RUSTC_BOOTSTRAP=1 ASAN_OPTIONS=detect_odr_violation=0
 
-fuzz=build/venv/bin/cargo-fuzz
+fuzz=build/venv-cargo/bin/cargo-fuzz
 total=${1:?usage: tests/fuzz/run.sh SECONDS [TARGET...]}
 targets=("${@:2}")
 ((${#targets[@]})) || mapfile -t targets < <($fuzz list --fuzz-dir tests/fuzz)

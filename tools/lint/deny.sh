@@ -6,7 +6,7 @@
 # --offline skips advisories.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
-deny=build/venv/bin/cargo-deny
+deny=build/venv-cargo/bin/cargo-deny
 log=build/deny-fetch.log
 
 # deny.toml has exceptions that only the command needs.

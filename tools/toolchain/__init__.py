@@ -1,0 +1,1 @@
+"""Finds and installs the tools that builds and tests need. tools/setup.sh is the entry point."""

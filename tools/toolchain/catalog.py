@@ -1,0 +1,196 @@
+"""Every tool by name, and the groups of tools that make targets ask for.
+
+The test suites name their tools in tools/suites/table.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable
+
+from .compilers import Go, Rust, RustTarget
+from .dotnet import Dotnet
+from .sources import Conda, Npm, Script, System, SystemOr, Tool, Venv
+
+# ESLint needs a newer version than the binding does.
+NODE_PROBE = """command -v npm && node -e '
+    const [major, minor] = process.versions.node.split(".").map(Number);
+    console.log(process.version);
+    process.exit(major > 20 || (major === 20 && minor >= 19) ? 0 : 1);'"""
+NAMESPACES_PROBE = """
+    [ "$EUID" = 0 ] || user=--map-root-user
+    ip -V && nsenter --version && unshare $user --net --mount ip link set lo up"""
+# If nats-server needs a newer Go, `go install` fetches that too.
+NATS = (
+    "GOBIN=$PWD/build/nats/bin CGO_ENABLED=0 go install github.com/nats-io/nats-server/v2@v2.15.0"
+)
+# Unpacks Debian's package, because installing it would start a server. Since Debian 13, promtool
+# has a package of its own.
+PROMTOOL = """command -v apt-get || { echo "put promtool (https://prometheus.io) into the PATH"; exit 1; }
+    mkdir -p build/prometheus/bin && cd build/prometheus
+    [ "$EUID" != 0 ] || apt-get -o DPkg::Lock::Timeout=600 update || true
+    apt-get download promtool || apt-get download prometheus
+    dpkg-deb --extract ./*.deb package && mv package/usr/bin/promtool bin && rm -r package ./*.deb"""
+# The packages of venv-native are pure Python, so the Windows interpreter can import them too.
+WINDOWS_PYTEST = """mkdir build/windows-pytest && cd build/windows-tools/Lib/site-packages &&
+    echo ../../../venv-native/lib/*/site-packages >tests.pth"""
+
+
+def venv(name: str) -> Venv:
+    return Venv(f"venv-{name}", f"tools/setup/requirements-{name}.txt")
+
+
+TOOLS: dict[str, Tool] = {
+    "cc": System("build-essential", "cc --version && c++ --version && make --version"),
+    "python": System(
+        "python3-venv", "python3 -c 'import ensurepip, venv, sys; print(sys.version)'"
+    ),
+    "rust": Rust(),
+    "go": Go(),
+    "dotnet-sdk": Dotnet(with_net8=False),
+    "dotnet": Dotnet(with_net8=True),
+    "nodejs": SystemOr(NODE_PROBE, Conda("node", "nodejs 22.*")),
+    "npm-packages": Npm("."),
+    "pytest": Venv("venv", "tools/setup/requirements.txt"),
+    # Linters
+    "rust-lints": System(
+        "", "cargo fmt --version && cargo clippy --version", "rustup component add rustfmt clippy"
+    ),
+    "cargo-tools": venv("cargo"),
+    "linters": venv("lint"),
+    "clang-tidy": venv("clang-tidy"),
+    "staticcheck": Conda("staticcheck", "staticcheck 2026.1.*"),
+    "actionlint": Conda("actionlint", "--no-deps; actionlint 1.*"),
+    # Programs of the system
+    "binutils": System("binutils", "nm --version && readelf --version"),
+    "bubblewrap": System("bubblewrap", "bwrap --version"),
+    "chromium": System("chromium", "chromium --version 2>/dev/null"),
+    "cmake": System("cmake", "cmake --version"),
+    "dnsmasq": System("dnsmasq-base", "dnsmasq --version"),
+    "git": System("git", "git --version"),
+    # The installation tests clone the latest commit.
+    "head-commit": System("git", "git rev-parse HEAD"),
+    "libclang": System(
+        "libclang-dev",
+        "find /usr/lib/{*-linux-gnu,llvm-*/lib} -maxdepth 1 -name 'libclang*.so*' | grep ."
+        " && ls -d /usr/lib/clang/*/include",
+    ),
+    "mono": System(
+        "mono-runtime libmono-system-core4.0-cil",
+        "mono --version && test -e /usr/lib/mono/4.5/System.Core.dll",
+    ),
+    "namespaces": System(
+        "iproute2 util-linux",
+        NAMESPACES_PROBE,
+        "this user may not create network namespaces; allow user namespaces, or run the container"
+        " with --privileged",
+    ),
+    "nftables": System("nftables", "nft --version"),
+    "openssl": System("openssl", "openssl version"),
+    "patch": System("patch", "patch --version"),
+    "pkg-config": System("pkg-config", "pkg-config --version"),
+    "procps": System("procps", "pgrep --version"),
+    "system-python": System("python3", "/usr/bin/python3 --version"),
+    "systemd": System("systemd", "systemd-analyze --version"),
+    "valgrind": System("valgrind libc6-dbg", "valgrind --version && valgrind -q true"),
+    "xz": System("xz-utils", "xz --version"),
+    # Servers and frameworks that the tests and benchmarks run
+    "app-servers": venv("servers"),
+    "backplanes": venv("backplanes"),
+    "bench-python": Venv("venv-bench", "benches/processes/requirements.txt"),
+    "compose": Conda("compose", "docker-compose 5.*"),
+    "dns-servers": Conda("dns", "consul 1.*; coredns 1.*"),
+    "etcd": Conda("etcd", "etcd 3.4.*"),
+    "google-protobuf": Script("google-protobuf", "tools/setup/google-protobuf.sh"),
+    "control-plane": Conda(
+        "kubernetes",
+        "--no-deps; kubernetes-server 1.34.*; kubernetes-client 1.34.*; etcd 3.*; coredns 1.*",
+    ),
+    "kubernetes-schemas": venv("recipes"),
+    "nats": Script("nats", NATS),
+    "nginx": Conda("nginx", "nginx 1.*; jq 1.*"),
+    "opentelemetry-node": Npm("tools/setup/opentelemetry"),
+    "opentelemetry-python": venv("opentelemetry"),
+    "playwright": Npm("tests/dashboard"),
+    "pm2": Npm("tools/setup/pm2"),
+    "promtool": SystemOr("promtool --version", Script("prometheus", PROMTOOL)),
+    "redis": Conda("redis", "redis-server 8.8.*"),
+    # Other platforms
+    "native-pytest": Venv("venv-native", "tests/platforms/requirements.txt"),
+    "binutils-aarch64": System("binutils-aarch64-linux-gnu", "aarch64-linux-gnu-strip --version"),
+    "macho-tools": System("llvm", "type otool || type llvm-objdump llvm-strip"),
+    "mingw": System("gcc-mingw-w64-x86-64-win32", "x86_64-w64-mingw32-gcc --version"),
+    "musl": System("musl-tools", "command -v musl-gcc"),
+    "qemu": System(
+        "qemu-user-static libc6-arm64-cross",
+        "qemu-aarch64-static --version && test -e /usr/aarch64-linux-gnu/lib/libc.so.6",
+    ),
+    "wine64": System("wine64", "/usr/lib/wine/wine64 --version"),
+    "windows-runtimes": Conda("windows-tools", "--windows; python 3.12.*; dotnet-runtime 10.*"),
+    "windows-pytest": Script("windows-pytest", WINDOWS_PYTEST),
+    "zig": venv("dist"),
+    # Packages and documentation
+    "archivers": System("curl zip unzip", "type curl zip unzip"),
+    "conan": venv("conan"),
+    "docs-python": venv("docs"),
+    "docs-tools": Conda(
+        "docs-tools", "mdbook 0.5.*; mdbook-mermaid 0.17.*; doxygen 1.18.*; lychee 0.23.*"
+    ),
+    "ninja": System("ninja-build", "ninja --version"),
+    # The current npm does not run on the oldest Node.js that the binding supports.
+    "nodejs-current": Conda("node-current", "nodejs >=24.15,<25"),
+    "package-managers": Npm("tools/setup/package-managers", node="node-current"),
+    "vcpkg-tool": Conda("vcpkg", "vcpkg 2023.*"),
+}
+
+# The tools that must be installed first.
+REQUIRES = {
+    "npm-packages": "nodejs",
+    "opentelemetry-node": "nodejs",
+    "playwright": "nodejs chromium",
+    "pm2": "nodejs",
+    "package-managers": "nodejs-current",
+    "nats": "go",
+    "staticcheck": "go",
+    "windows-pytest": "windows-runtimes native-pytest",
+    "aarch64-unknown-linux-gnu": "binutils-aarch64",
+    "aarch64-apple-darwin": "macho-tools",
+    "x86_64-apple-darwin": "macho-tools",
+    "x86_64-pc-windows-gnu": "mingw",
+}
+
+GROUPS = {
+    "build": "cc python rust",
+    "node": "npm-packages",
+    "demo": "build go node",
+    "cargo": "build cargo-tools xz",
+    "bench": "build go dotnet-sdk node namespaces nftables bench-python backplanes etcd redis nats",
+    "docs": "build go docs-python docs-tools",
+    "native": "build go dotnet-sdk native-pytest",
+    "wine": "mingw wine64",
+    "windows": "build go dotnet-sdk pytest namespaces dns-servers wine windows-pytest"
+    " x86_64-pc-windows-gnu",
+    "kubernetes": "build pytest namespaces nftables bubblewrap openssl system-python control-plane",
+    "dist": "build git",
+    "dist-test": "build git pkg-config",
+    "node-current": "package-managers",
+    "vcpkg": "cmake ninja archivers vcpkg-tool",
+}
+
+RUST_TARGET = re.compile(r"\w+-(unknown|apple|pc)-[\w-]+")
+
+
+def tool(name: str) -> Tool:
+    """Raises KeyError for an unknown name."""
+    return RustTarget(name) if RUST_TARGET.fullmatch(name) else TOOLS[name]
+
+
+def expand(names: Iterable[str]) -> list[str]:
+    """The names of these tools and groups' tools, each once and after the tools it requires."""
+    found: list[str] = []
+    for name in names:
+        if name in GROUPS:
+            found += expand(GROUPS[name].split())
+        else:
+            found += [*expand(REQUIRES.get(name, "").split()), name]
+    return list(dict.fromkeys(found))

@@ -1,0 +1,85 @@
+"""Rust and Go. The choice of a toolchain is the user's, so these are mostly only checked."""
+
+from __future__ import annotations
+
+import re
+import shutil
+from contextlib import suppress
+from dataclasses import dataclass
+
+from .sources import ROOT, Conda, Tool, UnavailableError, apt_install, check, output, run
+
+
+def numbers(text: str) -> list[int]:
+    """The first version number in a text, or an empty list."""
+    found = re.search(r"\d+(\.\d+)+", text)
+    return [int(part) for part in found[0].split(".")] if found else []
+
+
+def required(manifest: str, key: str) -> str:
+    found = re.search(rf'^{key}[ ="]+([\d.]+)', (ROOT / manifest).read_text("utf-8"), re.MULTILINE)
+    assert found, f"{manifest} states the oldest supported version"
+    return found[1]
+
+
+class Rust(Tool):
+    def version(self) -> str | None:
+        found = output("rustc --version && cargo --version") or ""
+        return found if numbers(found) >= numbers(required("Cargo.toml", "rust-version")) else None
+
+    def install(self) -> None:
+        raise UnavailableError(
+            f"Rust {required('Cargo.toml', 'rust-version')} or later is needed, found"
+            f" {output('rustc --version') or 'none'}; install it with rustup (https://rustup.rs),"
+            " or run `rustup update stable`"
+        )
+
+
+class Go(Tool):
+    PROBE = "GOTOOLCHAIN=local go version && command -v gofmt"
+
+    def version(self) -> str | None:
+        found = output(self.PROBE) or ""
+        return found if numbers(found) >= numbers(required("bindings/go/go.mod", "go")) else None
+
+    def install(self) -> None:
+        # Debian's Go is new enough since Debian 13.
+        debian = ROOT.joinpath("/etc/debian_version")
+        if not shutil.which("go") and debian.exists() and numbers(debian.read_text()) >= [13]:
+            with suppress(UnavailableError):
+                apt_install("golang-go")
+        if self.version() is None:
+            raise UnavailableError(
+                f"Go {required('bindings/go/go.mod', 'go')} or later is needed, found"
+                f" {output('go version') or 'none'}; install it (https://go.dev/dl), and put its"
+                " bin directory into the PATH"
+            )
+
+
+@dataclass(frozen=True)
+class RustTarget(Tool):
+    """Rust's standard library for another platform."""
+
+    target: str
+
+    def fallback(self) -> Conda | None:
+        """A second toolchain for macOS and Windows, which tools/cross/cargo.sh uses if needed."""
+        if not re.search("apple-darwin|windows-gnu", self.target):
+            return None
+        targets = [output("rustc --print host-tuple"), "aarch64-apple-darwin"]
+        names = ["rust", "rust-src", *(f"rust-std-{t}" for t in [*targets, "x86_64-apple-darwin"])]
+        return Conda("rust-cross", "; ".join(["--no-deps", *(f"{n} ==1.94.0" for n in names)]))
+
+    def version(self) -> str | None:
+        found = output(f'ls -d "$(rustc --print target-libdir --target {self.target})"')
+        fallback = self.fallback()
+        return found or (fallback.version() if fallback else None)
+
+    def install(self) -> None:
+        if fallback := self.fallback():
+            fallback.install()
+            return
+        check(
+            run("sh", "-c", f"rustup target add {self.target}"),
+            f"rustup cannot add {self.target}; get its standard library where you got rustc",
+        )
