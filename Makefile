@@ -1,10 +1,11 @@
 # `make` alone lists the targets: the sentence after ## is what it shows.
 
 .DEFAULT_GOAL := help
-.PHONY: help demo test test-all test-dotnet build library check generate bench lint deny fuzz fmt install clean \
+.PHONY: help demo setup test test-all test-release test-dotnet build library check generate bench \
+	lint deny fuzz fmt install clean \
 	docs dist dist-test test-native test-windows test-kubernetes \
 	bench-apart bench-costs bench-discovery bench-incidents bench-jobs bench-servers plots \
-	sim-large soak sim-soak sim-small sim-workloads sim-elections sim-coverage mutants model-check
+	sim-large soak sim-search sim-coverage mutants model-check
 
 # The bindings, tests and examples look for the library in target/release.
 unexport CARGO_TARGET_DIR CARGO_BUILD_TARGET
@@ -21,14 +22,28 @@ SHARED = libcluster_gossip.so
 SONAME = libcluster_gossip.so.1
 endif
 
+# Puts a built library where programs load it, and where `go build` and `go test` link it from.
+PUBLISH = ln -sfn $(SHARED) target/release/$(SONAME) && \
+	if command -v go >/dev/null; then GOOS= GOARCH= bindings/go/static-lib.sh >/dev/null; fi
+
 help:
 	@echo "Cluster Gossip. The targets:"
 	@sed -n 's/^\([a-z-]*\):.*## \(.*\)/\1|\2/p' $(MAKEFILE_LIST) | while IFS='|' read -r name text; do printf '  make %-12s %s\n' "$$name" "$$text"; done
 
 demo: ## Sets the machine up, builds, and runs one program per language as a cluster on this machine (DEMO_SECONDS=15).
-	@tools/setup.sh demo
-	@$(MAKE) --no-print-directory library
+	@tools/setup.sh build go
+	@# The downloads overlap with the build. Without .NET, the demo leaves C# out.
+	@$(MAKE) --no-print-directory -j2 library demo-tools
 	@python3 examples/demo/run.py
+
+.PHONY: demo-tools
+demo-tools:
+	@tools/setup.sh demo
+	@tools/setup.sh --optional dotnet-sdk
+
+setup: ## Installs and builds what `cargo test`, `pytest`, `go test ./...` and `npm test` need.
+	@tools/setup.sh build
+	@tools/test.py --prepare
 
 test: ## Sets the machine up, builds, and runs the tests that each change must pass; `tools/test.py NAME...` runs some.
 ifeq ($(SYSTEM),Darwin)
@@ -38,9 +53,13 @@ else
 	@tools/test.py
 endif
 
-test-all: ## The same with all slow tests: long seeds, figures, fuzzing, valgrind, ASan, the browser, old members.
+test-all: ## Also runs the slow tests and the seed search. Resumes after an interruption or a change.
 	@tools/setup.sh build
 	@tools/test.py --all
+
+test-release: ## Also runs the checks for a release: Wine, mutants, the largest simulations and the packages.
+	@tools/setup.sh build
+	@tools/test.py --release
 
 test-windows: ## Builds for Windows, and runs the C, Python, Go and C# suites and the CLI under Wine, with Linux members.
 	@tools/setup.sh windows
@@ -58,25 +77,23 @@ test-native: ## Runs the portable part of these suites on this system. On macOS,
 	@PATH="$$(tools/dotnet.sh --root):$$PATH" build/venv-native/bin/python -m pytest tests/platforms/test_suites.py tests/platforms/test_cli.py
 
 test-dotnet: ## Builds, tests, packs and uses the C# packages with the .NET SDK. Not part of `make test-all`.
-	@tools/setup.sh test
+	@tools/setup.sh build dotnet pytest
 	@$(MAKE) --no-print-directory library
 	@bindings/csharp/test-dotnet.sh
 
 build: ## Builds the libraries and the command in target/release.
 	@packaging/check-rust.sh
-	@# With the example, the library has the same features as in `make library`, and is reused.
-	cargo build --release --locked --lib --bins --example demo
-	@ln -sfn $(SHARED) target/release/$(SONAME)
+	cargo build --release --locked --lib --bin cluster-gossip
+	@$(PUBLISH)
 
 library: ## Builds the libraries alone, as the tests and the demo use them.
-	@# Building an example too makes cargo resolve the same features as for tests and examples.
-	@# Otherwise each of them would rebuild the library.
-	cargo build --release --locked --lib --example demo
-	@ln -sfn $(SHARED) target/release/$(SONAME)
+	cargo build --release --locked --lib
+	@$(PUBLISH)
 
 check: ## Type-checks the library (TARGETS="aarch64-apple-darwin ...": for these platforms).
 ifdef TARGETS
-	@tools/setup.sh check
+	@tools/setup.sh build zig
+	rustup target add $(TARGETS)
 	@# ring has C code, which Zig compiles for every platform.
 	PATH="$(CURDIR)/build/venv-dist/bin:$$PATH" cargo-zigbuild check --locked --lib --features capi $(TARGETS:%=--target %)
 else
@@ -152,7 +169,7 @@ bench-apart: ## Compares with Proto.Actor and zenoh, with one process for each m
 ROUNDS ?= 20
 
 soak: ## Programs of all languages exit, fail and fork in ROUNDS=20 rounds: 200 exits per language, six at a time.
-	@tools/setup.sh test
+	@tools/setup.sh build pytest go dotnet node
 	@$(MAKE) --no-print-directory library
 	$(CC) -std=c11 -D_GNU_SOURCE -O1 -Iinclude tests/c/race.c -o build/race -Ltarget/release \
 		-lcluster_gossip -lpthread -Wl,-rpath,$(CURDIR)/target/release
@@ -163,27 +180,11 @@ soak: ## Programs of all languages exit, fail and fork in ROUNDS=20 rounds: 200 
 SECONDS ?= 300
 MEMBERS ?= 20
 
-sim-soak: ## Adversarial runs of the simulator with new seeds (SECONDS=300, MEMBERS=20); prints the seeds that fail.
-	tools/simulate.sh --scenario adversary --members $(MEMBERS) --swarm --minimize 120 --wall $(SECONDS) --seed $$(date +%s)000
-
 SIMULATE = tools/simulate.sh
+MINUTES ?= 20
 
-SEEDS ?= 2000
-
-sim-small: ## Adversarial runs with small thresholds: 12 members act like thousands (SEEDS=2000).
-	$(SIMULATE) --scenario adversary --swarm --small --invariants --members 12 --time 60 --faults 30 --seeds $(SEEDS)
-
-WORKLOADS = $(SIMULATE) --scenario adversary --workloads all --swarm --invariants --time 40 --faults 20
-
-sim-workloads: SEEDS = 5000
-sim-workloads: ## Adversarial runs with elections, shared values, the roster and bans together (SEEDS=5000).
-	$(WORKLOADS) --members 8 --seed 0 --seeds $$(($(SEEDS) - $(SEEDS) / 4))
-	$(WORKLOADS) --members 8 --seed 1000000 --seeds $$(($(SEEDS) / 4)) --small
-
-sim-elections: SEEDS = 10000
-sim-elections: ## Short adversarial runs with the faults that matter most to leader election (SEEDS=10000).
-	$(SIMULATE) --scenario adversary --workloads leases --members 5 --time 10 --faults 12 --seeds $(SEEDS) \
-		--only SplitVoters,Resign,Partition,CutLink,Kill,Restart,Leave,Pause,Loss,Delay,Reordering,Rollout,ScaleUp,ScaleDown
+sim-search: ## Searches for bugs with new simulator seeds, and resumes if interrupted (MINUTES=20 of CPU time; JOBS=n threads; SALT=text: other seeds).
+	$(SIMULATE) search --minutes $(MINUTES) $(if $(JOBS),--jobs $(JOBS)) $(if $(SALT),--salt '$(SALT)')
 
 model-check: ## Checks the election's state machine exhaustively, and that the check finds its mutants.
 	@tests/model/run.sh
@@ -204,12 +205,12 @@ sim-large: ## Simulates 10,000 members that are split and heal, and that start a
 sim-coverage: ## Prints which part of the lines of the engine and the store the simulator's tests run.
 	@tools/sim/coverage.sh
 
-mutants: ## Puts bugs into copies of the engine: which checker of the simulator finds each, at which seed.
+mutants: ## Injects bugs into a copy of the engine, and prints the CPU time until the search finds each.
 	@tools/sim/mutants.py
 
 lint: ## Checks format, rustdoc and dependencies, and runs the linter of each language; warnings are errors.
-	@tools/setup.sh lint
-	@TEST_ALL=1 tools/lint/run.sh
+	@tools/setup.sh build
+	@tools/test.py --all lint
 
 deny: ## Checks licenses, sources and advisories of all dependencies.
 	@tools/setup.sh cargo
@@ -235,11 +236,11 @@ docs: ## Sets the machine up, builds the documentation site in build/docs/site, 
 	@tools/docs/build.py
 
 dist: ## Sets the machine up and makes the packages of a release in dist/ (PARTS=python: one, for this machine; PLATFORMS: see docs/internals/releasing.md).
-	@needs=$$(python3 packaging/dist.py --needs $(PARTS)) && NEEDS=$$needs tools/setup.sh dist
+	@needs=$$(python3 packaging/dist.py --needs $(PARTS)) && tools/setup.sh dist $$needs
 	@PATH="$(CURDIR)/build/venv-dist/bin:$$PATH" python3 packaging/dist.py $(PARTS)
 
 dist-test: ## Installs in each way of docs/install.md, and runs programs that share a value (WAYS=pip-git: only these).
-	@needs=$$(python3 packaging/test.py --needs $(WAYS)) && NEEDS=$$needs tools/setup.sh dist-test
+	@needs=$$(python3 packaging/test.py --needs $(WAYS)) && tools/setup.sh dist-test $$needs
 	@python3 packaging/test.py $(WAYS)
 
 clean: ## Removes everything that was built.

@@ -485,8 +485,17 @@ def try_way(name: str, outside: Path) -> Command | None:
     return command
 
 
+def expand(word: str) -> list[str]:
+    """`packages` and `sources` name all ways of that kind. TEST_SHARD=2/3 keeps every third."""
+    if word not in ("packages", "sources"):
+        return [word]
+    names = [name for name, way in WAYS.items() if bool(way.package) == (word == "packages")]
+    number, count = map(int, os.environ.get("TEST_SHARD", "1/1").split("/"))
+    return names[number - 1 :: count]
+
+
 def main(arguments: list[str]) -> int:
-    names = [name for name in arguments if name != "--needs"]
+    names = [name for word in arguments if word != "--needs" for name in expand(word)]
     if unknown := set(names) - set(WAYS):
         print(f"there is no way {', '.join(unknown)}, only {', '.join(WAYS)}", file=sys.stderr)
         return 2

@@ -52,10 +52,13 @@ is_new() {
     [[ -e $1 && -z $(find "${@:2}" "${always[@]}" -newer "$1" -print -quit) ]]
 }
 
+# own_inputs FLAG...: the assemblies and sources of this checkout that compiler flags name
+own_inputs() { printf '%s\n' "$@" | sed -n -e 's,^-r:build/,build/,p' -e '/^bindings/p'; }
+
 # assembly DIRECTORY NAME FLAG...
 assembly() {
     mkdir -p "$1"
-    ! is_new "$1/$2.dll" "bindings/csharp/$2" || return 0
+    ! is_new "$1/$2.dll" "bindings/csharp/$2" $(own_inputs "${@:3}") || return 0
     local files
     find_sources "bindings/csharp/$2"
     # A running program has mapped the old file, so do not write into it.
@@ -67,9 +70,9 @@ assembly() {
 program() {
     local files
     find_sources $3
-    ! is_new "$1/$2.exe" $3 "$1/ClusterGossip.dll" || return 0
+    ! is_new "$1/$2.exe" $3 "$1/ClusterGossip.dll" $(own_inputs "${@:4}") || return 0
     rm -f "$1/$2.exe"
-    csc "-r:$1/ClusterGossip.dll" "-out:$1/$2.exe" "${@:4}" "${files[@]}"
+    # Written first, because an existing program counts as completely built.
     cat >"$1/$2.runtimeconfig.json" <<JSON
 {
   "runtimeOptions": {
@@ -78,6 +81,7 @@ program() {
   }
 }
 JSON
+    csc "-r:$1/ClusterGossip.dll" "-out:$1/$2.exe" "${@:4}" "${files[@]}"
 }
 
 # The .NET host and its tests, with ASP.NET Core

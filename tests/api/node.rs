@@ -472,7 +472,7 @@ fn alerts_dashboard_and_docs_name_existing_metrics() {
         for name in names {
             // The .NET hosting package adds this gauge, and its tests check the name.
             let is_added = name == "cluster_gossip_config_rejected_keys";
-            // `serve` adds these, and tests/repo/monitoring.py checks them.
+            // `serve` adds these, and tests/repo/test_monitoring.py checks them.
             let is_served = ["finding", "service_members"].iter().any(|part| name.contains(part));
             let exists = is_added || is_served || metrics.contains(&format!("# TYPE {name} "));
             assert!(exists, "{file} names {name}");

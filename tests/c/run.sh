@@ -97,7 +97,7 @@ compile() { # NAME COMMAND...
     shift
     if [ "$(cat "$stamp" 2>/dev/null)" = "$*" ] &&
         [ -z "$(find "$here" "$root/include" "$root/bindings/cpp" "$root/tests/conformance/peers" \
-            "$root/examples/demo" "$library" -type f -newer "$stamp")" ]; then
+            "$root/examples/demo" -type f -newer "$stamp")" ]; then
         return 0
     fi
     rm -f "$stamp"

@@ -7,8 +7,11 @@ tree=$root/build/model/tree
 # Builds the checker from a copy of the sources, with the given patch if any.
 build() {
     rm -rf "$tree"
-    mkdir -p "$tree/tests/model"
-    cp -r "$root/src" "$tree"
+    mkdir -p "$tree/tests/model" "$tree"/src/{engine/coordination,model}
+    # Only the files that tools/suites/table lists as this suite's inputs.
+    for path in engine/coordination/leases model/voters.rs time.rs; do
+        cp -r "$root/src/$path" "$tree/src/$path"
+    done
     cp -r "$root"/tests/model/{Cargo.toml,Cargo.lock,src} "$tree/tests/model"
     if (($#)); then patch --quiet --batch -p1 -d "$tree" -i "$1"; fi
     cargo build --quiet --release --locked --manifest-path "$tree/tests/model/Cargo.toml" \

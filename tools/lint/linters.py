@@ -3,13 +3,12 @@
 
 Without names it checks each file of the repository that tools/lint/unlinted.txt does not list. mypy
 checks source alone, the others check tests too. Go modules that the gate does not build are checked
-only with TEST_ALL=1, or by the names of their files. Without names and TEST_ALL, a linter that has
-passed does not run again until one of its inputs changes.
+only with TEST_ALL=1, or by the names of their files.
 """
 
 from __future__ import annotations
 
-import hashlib
+import argparse
 import itertools
 import json
 import os
@@ -34,13 +33,8 @@ SLOW_MODULES = (
 FROZEN = "tests/compat/releases/"
 # Only `make test-all` builds and lints these programs.
 SLOW_EXAMPLES = ("examples/basics/", "examples/opentelemetry/")
-# Besides the sources of its language, these files can change a linter's result.
-CONFIGURATION = re.compile(
-    r"^tools/(lint/|setup/)?[^/]+$"
-    r"|\.(toml|mod|conf|ini|json|props|targets|editorconfig|clang-tidy)$"
-)
-STAMPS = Path("build/lint-stamps")
-TOOLS = ROOT / "build/venv/bin"
+CLANG_TIDY = ROOT / "build/venv-clang-tidy/bin/clang-tidy"
+TOOLS = ROOT / "build/venv-lint/bin"
 # For `dotnet format`, which needs a project. Most C# programs here are built without one.
 PROJECT = """<Project Sdk="Microsoft.NET.Sdk">
   <PropertyGroup>
@@ -75,13 +69,13 @@ def ruff_format(files: list[Path]) -> bool:
 
 def mypy(files: list[Path]) -> bool:
     sources = [file for file in files if not any(part.startswith("tests") for part in file.parts)]
-    os.environ["MYPYPATH"] = "bindings/python/src:tests"
+    os.environ["MYPYPATH"] = "bindings/python/src:tests:tools"
     command = ("--strict", "--follow-imports=silent", "--cache-dir=build/mypy-linters")
     # One run for each top folder and benchmark, because their scripts may have the same name.
     groups = itertools.groupby(
         sorted(sources), lambda file: file.parts[: 2 if file.parts[0] == "benches" else 1]
     )
-    results = [run(TOOLS / "mypy", *command, *group) for _, group in groups]
+    results = [run(ROOT / "build/venv/bin/mypy", *command, *group) for _, group in groups]
     return all(results)
 
 
@@ -117,7 +111,7 @@ def clang_tidy(files: list[Path]) -> bool:
     depth = "mode=deep" if os.environ.get("TEST_ALL") else "mode=shallow,max-nodes=10000"
     analyzer = ("-Xclang", "-analyzer-config", "-Xclang", depth)
     results = [
-        run(TOOLS / "clang-tidy", "--quiet", file, "--", *language, *flags, *analyzer)
+        run(CLANG_TIDY, "--quiet", file, "--", *language, *flags, *analyzer)
         for file in files
         for language in [c if file.suffix in (".c", ".h") else cpp]
     ]
@@ -182,17 +176,18 @@ def dashboard_types(files: list[Path]) -> bool:
     return not is_affected or run("tools/with-node.sh", "tsc", "--project", project)
 
 
-LINTERS: list[tuple[Callable[[list[Path]], bool], tuple[str, ...]]] = [
-    (ruff_check, (".py", ".pyi")),
-    (ruff_format, (".py", ".pyi")),
-    (mypy, (".py", ".pyi")),
-    (shellcheck, (".sh",)),
-    (staticcheck, (".go",)),
-    (clang_tidy, (".c", ".h", ".cpp", ".hpp")),
-    (dotnet_format, (".cs",)),
-    (eslint, (".js", ".mjs", ".ts")),
-    (prettier, (".mjs", ".ts")),
-    (dashboard_types, (".mjs", ".ts")),
+# The language, the linter, and the kinds of files that it checks.
+LINTERS: list[tuple[str, Callable[[list[Path]], bool], tuple[str, ...]]] = [
+    ("python", ruff_check, (".py", ".pyi")),
+    ("python", ruff_format, (".py", ".pyi")),
+    ("python", mypy, (".py", ".pyi")),
+    ("shell", shellcheck, (".sh",)),
+    ("go", staticcheck, (".go",)),
+    ("c", clang_tidy, (".c", ".h", ".cpp", ".hpp")),
+    ("csharp", dotnet_format, (".cs",)),
+    ("node", eslint, (".js", ".mjs", ".ts")),
+    ("node", prettier, (".mjs", ".ts")),
+    ("node", dashboard_types, (".mjs", ".ts")),
 ]
 
 
@@ -228,21 +223,12 @@ def all_files() -> list[Path]:
     return sorted(file for file in map(Path, names) if file.is_file())
 
 
-def fingerprint(kinds: tuple[str, ...]) -> str:
-    """Covers all files of a language, because a change can cause a finding in another file."""
-    digest = hashlib.sha256()
-    for file in all_files():
-        if kind(file) in kinds or CONFIGURATION.search(str(file)):
-            digest.update(bytes(file) + b"\0" + file.read_bytes())
-    return digest.hexdigest()
-
-
-def files_of_repository() -> Iterator[Path]:
+def files_of_repository(has_go: bool) -> Iterator[Path]:
     lines = UNLINTED.read_text(encoding="utf-8").splitlines()
     unlinted = {line for line in lines if not line.startswith("#")}
     if gone := sorted(name for name in unlinted if not Path(name).exists()):
         sys.exit(f"{UNLINTED} lists {', '.join(gone)}: correct or remove the line")
-    left_out = tuple(filter(is_left_out, SLOW_MODULES))
+    left_out = tuple(filter(is_left_out, SLOW_MODULES)) if has_go else ()
     for name in map(str, all_files()):
         if name.startswith((FROZEN, *SLOW_EXAMPLES)) and not os.environ.get("TEST_ALL"):
             continue
@@ -252,27 +238,26 @@ def files_of_repository() -> Iterator[Path]:
             yield Path(name)
 
 
-def main(names: list[str]) -> int:
-    given = [Path(os.path.relpath(name, ROOT)) for name in names]
+def main() -> int:
+    parser = argparse.ArgumentParser(description=__doc__.split(":")[0])
+    parser.add_argument("files", nargs="*", metavar="FILE")
+    parser.add_argument("--language", choices=sorted({language for language, _, _ in LINTERS}))
+    options = parser.parse_args()
+    given = [Path(os.path.relpath(name, ROOT)) for name in options.files]
     os.chdir(ROOT)
     if missing := [str(file) for file in given if not file.is_file()]:
         sys.exit(f"there is no file {', '.join(missing)}")
-    files, status = given or list(files_of_repository()), 0
-    for linter, kinds in LINTERS:
+    files, status = given or list(files_of_repository(options.language in (None, "go"))), 0
+    for language, linter, kinds in LINTERS:
+        if options.language not in (None, language):
+            continue
         chosen = [file for file in files if kind(file) in kinds]
         print(f"{linter.__name__}: {len(chosen)} files", flush=True)
-        is_cached = not given and not os.environ.get("TEST_ALL")
-        stamp = STAMPS / f"{linter.__name__}-{fingerprint(kinds)}" if is_cached else None
-        if not chosen or (stamp and stamp.exists()):
-            continue
-        if not linter(chosen):
+        if chosen and not linter(chosen):
             print(f"FAILED: {linter.__name__}", flush=True)
             status = 1
-        elif stamp:
-            STAMPS.mkdir(parents=True, exist_ok=True)
-            stamp.touch()
     return status
 
 
 if __name__ == "__main__":
-    sys.exit(main(sys.argv[1:]))
+    sys.exit(main())

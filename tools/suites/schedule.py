@@ -1,7 +1,7 @@
-"""Runs steps side by side, each after those that it needs.
+"""Runs steps in parallel, each after the steps that it needs.
 
 Most suites wait for real timers, while compilers and the simulator compute. So each kind has its
-own places, and computing steps yield the processor to waiting ones.
+own slots, and computing steps yield the CPU to waiting ones.
 """
 
 from __future__ import annotations
@@ -11,50 +11,20 @@ import os
 import signal
 import subprocess
 import time
-from collections.abc import Callable, Generator, Mapping, Sequence
-from dataclasses import dataclass
+from collections.abc import Generator, Mapping, Sequence
 from pathlib import Path
 
-from .counts import Counts
+from .step import Result, Step
 
 # Ends a suite that hangs, in time for CI to report which one.
 LIMIT_SECONDS = 3600
-# With slow tests, the longest suite needs about half of this on two busy cores.
-SLOW_LIMIT_SECONDS = 7200
 PROGRESS_SECONDS = 60
-POLL_SECONDS = 0.2
+POLL_SECONDS = 0.1
 NICENESS = 10
 
 
-@dataclass(frozen=True)
-class Step:
-    """A shell command that builds something, or a suite."""
-
-    name: str
-    command: str
-    # Names of the steps that must have succeeded.
-    after: str = ""
-    # Reads the log of a suite. A step without it is a build, and has no time limit.
-    count: Callable[[str], Counts | None] | None = None
-    computes: bool = False
-    # Steps that name the same thing do not overlap, such as those that lock one folder of cargo.
-    holds: str = ""
-    # The suite mostly compiles, so it has no time limit either.
-    compiles: bool = False
-
-
-@dataclass(frozen=True)
-class Result:
-    step: Step
-    seconds: float
-    # Why the step failed, or nothing if it ended with status 0.
-    failure: str
-    log: Path | None
-    processor_seconds: float = 0
-
-
 def processor_seconds() -> float:
-    """Processor time of all processes that have ended and were waited for."""
+    """CPU time of all processes that have exited and were waited for."""
     times = os.times()
     return times.children_user + times.children_system
 
@@ -68,39 +38,64 @@ class Running:
         with log.open("wb") as output:
             self.process = subprocess.Popen(
                 [*nice, "bash", "-c", step.command],
-                env=env,
+                env={**env, "TEST_STEP": step.name},
                 stdin=subprocess.DEVNULL,
                 stdout=output,
                 stderr=subprocess.STDOUT,
                 # Not a session, because Linux ignores niceness between sessions.
-                preexec_fn=os.setpgrp,  # noqa: PLW1509 (this program has no threads)
+                preexec_fn=os.setpgrp,  # noqa: PLW1509 (no other thread is running)
             )
+        # If the runner is killed, this pipe closes and ends the step. Otherwise the step would
+        # still be running when the next run starts it again.
+        self.guard = subprocess.Popen(
+            ["bash", "-c", f"read -r; kill -TERM -- -{self.process.pid}"],
+            stdin=subprocess.PIPE,
+            stdout=subprocess.DEVNULL,
+            stderr=subprocess.DEVNULL,
+            start_new_session=True,
+        )
 
     def result(self, limit: float) -> Result | None:
         seconds, used = time.monotonic() - self.start, processor_seconds()
         if (status := self.process.poll()) is not None:
             failure = f"exit status {status}" if status else ""
-        elif self.step.count and not self.step.compiles and seconds > limit:
+            self.dismiss_guard()
+        elif self.step.count and seconds > limit:
             self.end()
             failure = f"did not end within {limit:.0f} s"
         else:
             return None
         return Result(self.step, seconds, failure, self.log, processor_seconds() - used)
 
+    def dismiss_guard(self) -> None:
+        self.guard.kill()
+        self.guard.communicate()
+
     def end(self) -> None:
         for sign in signal.SIGTERM, signal.SIGKILL:
             with contextlib.suppress(ProcessLookupError, subprocess.TimeoutExpired):
                 os.killpg(self.process.pid, sign)
                 self.process.wait(timeout=5)
+        self.dismiss_guard()
 
 
-def has_place(step: Step, running: Sequence[Running]) -> bool:
+def has_slot(step: Step, running: Sequence[Running]) -> bool:
     others = [each.step for each in running]
     if step.holds and any(other.holds == step.holds for other in others):
         return False
     cores = len(os.sched_getaffinity(0))
-    places = cores if step.computes else cores + 1
-    return sum(other.computes == step.computes for other in others) < places
+    slots = cores if step.computes else cores + 1
+    return sum(other.computes == step.computes for other in others) < slots
+
+
+def blocked(step: Step, needed: Sequence[Result]) -> Result | None:
+    """The result of a step that cannot run, given the results of the steps that it needs."""
+    failed = [each.step for each in needed if each.failure]
+    if broken := [each.name for each in failed if not each.is_optional]:
+        return Result(step, failure=f"did not run without {', '.join(broken)}")
+    missing = [each.name for each in failed]
+    missing += [name for each in needed for name in each.skipped_for]
+    return Result(step, skipped_for=tuple(dict.fromkeys(missing))) if missing else None
 
 
 def run(
@@ -109,24 +104,25 @@ def run(
     """Yields the result of each step as it ends. Earlier steps of the list start first."""
     waiting, began = list(steps), time.monotonic()
     running: list[Running] = []
-    succeeded: dict[str, bool] = {}
+    results: dict[str, Result] = {}
     next_progress = began + PROGRESS_SECONDS
     try:
         while waiting or running:
             for step in list(waiting):
-                needed = step.after.split()
-                if broken := [name for name in needed if succeeded.get(name) is False]:
+                if not results.keys() >= set(step.after.split()):
+                    continue
+                if result := blocked(step, [results[name] for name in step.after.split()]):
                     waiting.remove(step)
-                    succeeded[step.name] = False
-                    yield Result(step, 0, f"did not run without {', '.join(broken)}", None)
-                elif all(name in succeeded for name in needed) and has_place(step, running):
+                    results[step.name] = result
+                    yield result
+                elif has_slot(step, running):
                     waiting.remove(step)
                     running.append(Running(step, logs / f"{step.name}.log", env))
             time.sleep(POLL_SECONDS)
             for each in list(running):
                 if result := each.result(limit):
                     running.remove(each)
-                    succeeded[each.step.name] = not result.failure
+                    results[each.step.name] = result
                     yield result
             if running and time.monotonic() > next_progress:
                 next_progress += PROGRESS_SECONDS

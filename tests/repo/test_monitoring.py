@@ -5,6 +5,7 @@ The series are those of a real node, so a wrong name or label fails too.
 
 import json
 import re
+import shutil
 import subprocess
 import sys
 import urllib.request
@@ -14,7 +15,7 @@ import pytest
 from support.waiting import until
 
 ROOT = Path(__file__).resolve().parents[2]
-PROMTOOL = ROOT / "build" / "promtool"
+PROMTOOL = shutil.which("promtool") or ROOT / "build/prometheus/bin/promtool"
 CLI = ROOT / "target" / "debug" / "cluster-gossip"
 ALERTS = ROOT / "docs" / "prometheus" / "alerts.yml"
 DASHBOARD = ALERTS.with_name("dashboard.json")
