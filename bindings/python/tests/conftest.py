@@ -28,6 +28,13 @@ T = TypeVar("T")
 _clusters = itertools.count(1)
 
 
+def pytest_configure(config: pytest.Config) -> None:
+    """Slow tests run only if their file is named, or with TEST_ALL=1 or `-m`."""
+    names_file = any(".py" in argument for argument in config.args)
+    if not (os.environ.get("TEST_ALL") or names_file or config.option.markexpr):
+        config.option.markexpr = "not slow"
+
+
 def until(what: str, probe: Callable[[], T]) -> T:
     """Calls the probe until it returns a true value, and returns that value."""
     deadline = time.monotonic() + PATIENCE
