@@ -25,12 +25,16 @@ jobs:
 
   test:
     runs-on: ubuntu-24.04
-    timeout-minutes: 30
-    # Root in Debian, so that `make test` can install what the suites need.
+    timeout-minutes: 45
+    # Root in Debian, so that `make test` can install what the suites need. Privileged, because
+    # some suites create network namespaces. With an init process, which reaps orphaned children.
     container:
       image: rust:1-trixie
+      options: --privileged --init
     steps:
+      # With the history, from which the compatibility tests read the releases.
       - uses: actions/checkout@v5
+        with: {fetch-depth: 0}
       - run: git config --global --add safe.directory "$PWD"
       - run: rustup component add clippy rustfmt
       - run: make test
@@ -42,8 +46,10 @@ jobs:
   dotnet:
     runs-on: ubuntu-24.04
     timeout-minutes: 45
+    # Privileged, because the provider's partition tests create network namespaces.
     container:
       image: rust:1-trixie
+      options: --privileged --init
     steps:
       - uses: actions/checkout@v5
       - run: git config --global --add safe.directory "$PWD"

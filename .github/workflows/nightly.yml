@@ -18,7 +18,7 @@ jobs:
     # some suites create network namespaces.
     container:
       image: rust:1-trixie
-      options: --privileged
+      options: --privileged --init
     steps:
       # With the history, from which the tests build the released library.
       - uses: actions/checkout@v5
@@ -31,19 +31,17 @@ jobs:
         uses: actions/upload-artifact@v6
         with: {name: test-logs, path: build/test-logs}
 
-  sim-soak:
+  sim-search:
     runs-on: ubuntu-24.04
-    timeout-minutes: 90
-    strategy:
-      fail-fast: false
-      matrix: {members: [8, 20, 100]}
+    timeout-minutes: 300
     steps:
       - uses: actions/checkout@v5
-      - run: make sim-soak SECONDS=3600 MEMBERS=${{ matrix.members }}
+      # The salt selects new seeds even if no source has changed since the last night.
+      - run: make sim-search MINUTES=480 SALT=${{ github.run_id }}
 
   mutants:
     runs-on: ubuntu-24.04
-    timeout-minutes: 60
+    timeout-minutes: 360
     steps:
       - uses: actions/checkout@v5
       - run: make mutants
