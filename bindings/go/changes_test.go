@@ -40,6 +40,60 @@ func TestChangesOfEntries(t *testing.T) {
 	}
 }
 
+func TestInitialThenDoneThenWhatComes(t *testing.T) {
+	node := open(t, nil)
+	for i := range 1000 {
+		set(t, node, fmt.Sprintf("key:%d", i), cg.Int(i))
+	}
+	changes, err := node.Changes(patient(t), cg.Filter{Prefix: "key:", Initial: true})
+	must(t, err)
+	set(t, node, "key:0", cg.Text("later"))
+	values := map[string]cg.Value{}
+	for {
+		change := receive(t, changes)
+		if change.Kind == cg.KindInitialDone {
+			break
+		}
+		if _, twice := values[change.Key]; twice {
+			t.Errorf("%s comes twice", change.Key)
+		}
+		values[change.Key] = change.Value
+	}
+	if len(values) != 1000 {
+		t.Errorf("%d initial entries", len(values))
+	}
+	// The set during the initial changes is one of them or follows them; it is not lost.
+	if values["key:0"] != cg.Text("later") {
+		if change := receive(t, changes); change.Value != cg.Text("later") {
+			t.Errorf("after the initial ones: %+v", change)
+		}
+	}
+}
+
+func TestFilters(t *testing.T) {
+	writer, reader := pair(t)
+	byMember := subscribe(t, reader, cg.Filter{Member: "writer"})
+	notSelf := subscribe(t, reader, cg.Filter{Prefix: "k", NoSelf: true})
+	deleted := subscribe(t, reader, cg.Filter{Kinds: cg.KindEntryDeleted, Prefix: "k"})
+	set(t, reader, "k1", cg.Text("own"))
+	set(t, writer, "k2", cg.Text("other's"))
+	until(t, "it is there", func() bool {
+		_, found, err := reader.GetFrom("writer", "k2")
+		must(t, err)
+		return found
+	})
+	must(t, writer.Delete("k2"))
+	for what, subscription := range map[string]*cg.Subscription{"by member": byMember,
+		"not self": notSelf, "deleted": deleted} {
+		for _, change := range collect(t, subscription, 1) {
+			if change.Member != "writer" || change.Key != "k2" ||
+				what == "deleted" && change.Kind != cg.KindEntryDeleted {
+				t.Errorf("%s: %+v", what, change)
+			}
+		}
+	}
+}
+
 func TestChangesOfMembersAndState(t *testing.T) {
 	name := cluster()
 	first := open(t, cg.Config{"cluster": name})

@@ -1,5 +1,24 @@
-/* Tests of bans, statistics and reserved keys. */
+/* Tests of bans, statistics, topology and crashed members. */
 #include "check.h"
+
+/* Status of a member as this node sees it, departed members included; 0 if it is unknown. */
+static int32_t status_at(gossip_node node, const char *id) {
+    gossip_members *members = NULL;
+    int32_t status = 0;
+    size_t i;
+    if (gossip_members_get(node, GOSSIP_GET_DEPARTED, &members) != GOSSIP_OK) return 0;
+    for (i = 0; i < gossip_members_len(members); ++i)
+        if (strcmp(gossip_member_id(gossip_members_at(members, i), NULL), id) == 0)
+            status = gossip_member_status(gossip_members_at(members, i));
+    gossip_members_free(members);
+    return status;
+}
+
+static int32_t state_of(gossip_node node) {
+    int32_t state = 0;
+    (void)gossip_state(node, &state);
+    return state;
+}
 
 /* 1 if gossip_bans returns this JSON. */
 static int bans_are(gossip_node node, const char *json) {
@@ -133,6 +152,90 @@ TEST(a_host_has_at_most_1024_statistics) {
 
 /* ---- effects ---- */
 
+TEST(a_ban_is_heeded_by_all_and_lifted_by_any) {
+    const gossip_node a = open_node("c-ban", "a", NULL);
+    gossip_node b;
+    CHECK_STILL();
+    b = join_node(a, "c-ban", "b");
+    CHECK_STILL();
+    CHECK_OK(gossip_wait_for_members(a, 2, PATIENCE_MS));
+    CHECK_OK(gossip_wait_for_members(b, 2, PATIENCE_MS));
+    CHECK_OK(set_text(b, "k", "seen"));
+    CHECK(UNTIL(reads_text(a, "b", "k", "seen")));
+    CHECK_OK(gossip_ban(a, "b", NULL, 0));
+    CHECK_OK(gossip_ban(a, "b", NULL, 0));
+    /* A node sees its own bans at once. */
+    CHECK(bans_are(a, "[{\"by\":\"a\",\"id\":\"b\"}]"));
+    CHECK_EQ(status_at(a, "b"), GOSSIP_MEMBER_BANNED);
+    CHECK(!reads_text(a, "b", "k", "seen"));
+    CHECK(UNTIL(state_of(b) == GOSSIP_STATE_BANNED));
+    CHECK_STATUS(set_text(b, "k", "no"), GOSSIP_ERR_BANNED);
+    CHECK_OK(gossip_unban(b, "b", NULL, 0));
+    CHECK(UNTIL(status_at(a, "b") == GOSSIP_MEMBER_ALIVE));
+    CHECK(UNTIL(state_of(b) == GOSSIP_STATE_JOINED));
+    CHECK(bans_are(a, "[]") && bans_are(b, "[]"));
+    CHECK(reads_text(a, "b", "k", "seen"));
+    CHECK_OK(gossip_close(b));
+    CHECK_OK(gossip_close(a));
+}
+
+TEST(a_killed_member_is_told_dead_and_the_topology_changes) {
+    static const uint32_t kinds =
+        GOSSIP_EVENT_MEMBER_JOINED | GOSSIP_EVENT_MEMBER_DEAD | GOSSIP_EVENT_TOPOLOGY;
+    gossip_queue queue = {0};
+    gossip_sub sub = {0};
+    char two[32] = "", one[32] = "";
+    int dead = 0, joined = 0;
+    const int64_t end = check_now_ms() + PATIENCE_MS;
+    const gossip_node a = open_node("c-kill", "a", NULL);
+    gossip_node b;
+    CHECK_STILL();
+    CHECK_OK(gossip_queue_new(0, &queue));
+    CHECK_OK(gossip_subscribe_queue(a, kinds, NULL, NULL, 0, GOSSIP_SUB_NO_SELF, queue, 0, &sub));
+    b = join_node(a, "c-kill", "b");
+    CHECK_STILL();
+    CHECK_OK(set_text(b, "k", "seen"));
+    CHECK(UNTIL(reads_text(a, "b", "k", "seen")));
+    while (one[0] == '\0') {
+        gossip_events *events = NULL;
+        const gossip_event *event;
+        size_t len = 0;
+        CHECK(check_now_ms() < end);
+        if (gossip_queue_take(queue, 1, 100, &events) != GOSSIP_OK) continue;
+        event = gossip_events_at(events, 0);
+        switch (gossip_event_kind(event)) {
+            case GOSSIP_EVENT_MEMBER_JOINED: ++joined; break;
+            case GOSSIP_EVENT_MEMBER_DEAD:
+                CHECK_TEXT(gossip_member_id(gossip_event_member(event), NULL), "b");
+                CHECK_EQ(gossip_member_status(gossip_event_member(event)), GOSSIP_MEMBER_DEAD);
+                ++dead;
+                break;
+            default:
+                CHECK_EQ(gossip_event_kind(event), GOSSIP_EVENT_TOPOLOGY);
+                CHECK_EQ(strspn(gossip_event_text(event, &len), "0123456789abcdef"), 16);
+                CHECK_EQ(len, 16);
+                CHECK(gossip_event_entry(event) == NULL && gossip_event_member(event) == NULL);
+                if (gossip_event_code(event) == 2 && two[0] == '\0') {
+                    snprintf(two, sizeof two, "%s", gossip_event_text(event, NULL));
+                    CHECK_EQ(dead, 0);
+                    CHECK_OK(gossip_close(b));
+                } else if (two[0] != '\0') {
+                    CHECK_EQ(gossip_event_code(event), 1);
+                    snprintf(one, sizeof one, "%s", gossip_event_text(event, NULL));
+                }
+                break;
+        }
+        gossip_events_free(events);
+    }
+    CHECK_EQ(joined, 1);
+    CHECK_EQ(dead, 1);
+    CHECK(strcmp(one, two) != 0);
+    CHECK_EQ(status_at(a, "b"), GOSSIP_MEMBER_DEAD);
+    CHECK(!reads_text(a, "b", "k", "seen"));
+    CHECK_OK(gossip_queue_free(queue));
+    CHECK_OK(gossip_close(a));
+}
+
 TEST(keys_of_the_library_are_given_by_name_only) {
     gossip_queue queue = {0};
     gossip_sub all = {0}, named = {0};
@@ -169,6 +272,8 @@ int main(void) {
     RUN(a_node_cannot_ban_itself);
     RUN(a_node_that_has_left_bans_nobody);
     RUN(a_host_has_at_most_1024_statistics);
+    RUN(a_ban_is_heeded_by_all_and_lifted_by_any);
+    RUN(a_killed_member_is_told_dead_and_the_topology_changes);
     RUN(keys_of_the_library_are_given_by_name_only);
     return check_end();
 }

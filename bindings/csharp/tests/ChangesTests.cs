@@ -32,11 +32,47 @@ namespace ClusterGossip.Tests
             Check.True(changes.IsOver() && changes.Ended, "it has ended");
         }
 
+        public void InitialThenDoneThenWhatComes()
+        {
+            Node node = Open();
+            for (int number = 0; number < 1000; number++)
+            {
+                node.Set("key:" + number, number);
+            }
+            using (Changes changes =
+                node.Changes(new ChangeFilter { Prefix = "key:", Initial = true }))
+            {
+                node.Set("key:0", "later");
+                List<Change> found =
+                    changes.ToBlockingEnumerable()
+                        .TakeWhile(change => change.Kind != ChangeKind.InitialDone).ToList();
+                Check.Equal(1000, found.Count);
+                Check.Equal(1000, found.Select(change => change.Key).Distinct().Count());
+                // The set during the subscription is part of the initial changes or follows them.
+                // It is never lost.
+                if (!Equals(found.Single(change => change.Key == "key:0").Value, "later"))
+                {
+                    Check.Equal("later", changes.Next().Value);
+                }
+            }
+        }
+
         public void Filters()
         {
-            Node reader = Open();
+            Node[] pair = Pair();
+            Node writer = pair[0], reader = pair[1];
+            Changes byMember = reader.Changes(new ChangeFilter { Member = writer.Id });
+            Changes notSelf = reader.Changes(new ChangeFilter { Prefix = "k", NoSelf = true });
+            Changes deleted =
+                reader.Changes(new ChangeFilter { Kinds = ChangeKind.EntryDeleted, Prefix = "k" });
             Changes all = reader.Changes(new ChangeFilter { Prefix = "" });
             reader.Set("k1", "own");
+            writer.Set("k2", "other's");
+            Until("it is there", () => reader.Get(writer.Id, "k2") != null);
+            writer.Delete("k2");
+            Check.Equal(writer.Id, Collect(byMember, 1)[0].Member);
+            Check.Equal(writer.Id, Collect(notSelf, 1)[0].Member);
+            Check.Equal("k2", Collect(deleted, 1)[0].Key);
             Check.True(!all.IsOver(), "the empty prefix is for all");
             Check.Throws<ArgumentException>(
                 () => reader.Changes(new ChangeFilter { Key = "a", Prefix = "b" }));

@@ -49,6 +49,40 @@ def test_iterate(pair: List[Node]) -> None:
     assert list(changes) == [] and changes.ended
 
 
+def test_initial_then_done_then_what_comes(node: Node) -> None:
+    for number in range(1000):
+        node.set(f"key:{number}", number)
+    with node.changes(prefix="key:", initial=True) as changes:
+        node.set("key:0", "later")
+        found = []
+        for change in changes:
+            if change.kind == Kind.INITIAL_DONE:
+                break
+            found.append(change)
+        assert {change.key for change in found} == {f"key:{number}" for number in range(1000)}
+        assert len(found) == 1000
+        values = {change.key: change.value for change in found}
+        # The later set is either part of the initial changes or follows them.
+        if values["key:0"] != "later":
+            assert next(changes).value == "later"
+
+
+def test_filters(pair: List[Node]) -> None:
+    writer, reader = pair
+    by_member = reader.changes(member=writer.id)
+    not_self = reader.changes(prefix="k", no_self=True)
+    deleted = reader.changes(kinds=Kind.ENTRY_DELETED, prefix="k")
+    reader.set("k1", "own")
+    writer.set("k2", "other's")
+    until("it is there", lambda: reader.get(writer.id, "k2"))
+    writer.delete("k2")
+    assert {change.member for change in collect(by_member, 1)} == {writer.id}
+    assert {change.member for change in collect(not_self, 1)} == {writer.id}
+    assert [(change.kind, change.key) for change in collect(deleted, 1)] == [
+        (Kind.ENTRY_DELETED, "k2")
+    ]
+
+
 def test_members_and_states(open_node: Open) -> None:
     first = open_node()
     changes = first.changes(kinds=Kind.MEMBERS | Kind.NODE, no_self=True)

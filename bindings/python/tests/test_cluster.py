@@ -9,7 +9,7 @@ from typing import Any, List
 import pytest
 
 import cluster_gossip as cg
-from cluster_gossip import Kind, Node, Topology, _calls, _packed
+from cluster_gossip import Ban, Kind, MemberStatus, Node, NodeState, Topology, _calls, _packed
 from conftest import PATIENCE, Open, until
 from test_records import record
 
@@ -24,6 +24,49 @@ def test_members_have_names(open_node: Open) -> None:
     with second.changes(kinds=Kind.MEMBERS) as changes:
         first.reconfigure(name="till 8")
         assert [change.info.name for change in changes.take(PATIENCE) if change.info] == ["till 8"]
+
+
+def test_ban_hides_a_member_until_anybody_lifts_it(pair: List[Node]) -> None:
+    first, second = pair
+    second.set("key", "seen")
+    until("it is seen", lambda: first.get(second.id, "key"))
+    changes = first.changes(kinds=Kind.MEMBER_BANNED | Kind.MEMBER_UNBANNED)
+    assert first.bans() == []
+    first.ban(second.id)
+    first.ban(second.id)
+    assert first.bans() == [Ban(member=second.id, by=first.id)]
+    assert [each.id for each in first.members()] == [first.id]
+    assert {each.id: each.status for each in first.members(departed=True)}[
+        second.id
+    ] == MemberStatus.BANNED
+    assert first.get(second.id, "key") is None
+    departed = first.get(second.id, "key", departed=True)
+    assert departed is not None and departed.value == "seen"
+    # Taken before the ban is lifted, because otherwise both changes would become one.
+    assert [(change.kind, change.member) for change in changes.take(PATIENCE)] == [
+        (Kind.MEMBER_BANNED, second.id)
+    ]
+    until("the banned one knows it", lambda: second.state == NodeState.BANNED)
+    with pytest.raises(cg.BannedError):
+        second.set("key", "no")
+    second.unban(second.id)
+    until("it is lifted everywhere", lambda: first.bans() == [] and second.bans() == [])
+    until("it may write again", lambda: second.state == NodeState.JOINED)
+    assert first.get(second.id, "key") is not None
+    assert [(change.kind, change.member) for change in changes.take(PATIENCE)] == [
+        (Kind.MEMBER_UNBANNED, second.id)
+    ]
+
+
+def test_bans_by_several_stand_side_by_side(pair: List[Node]) -> None:
+    for each in pair:
+        each.ban("größe")
+    expected = {Ban("größe", pair[0].id), Ban("größe", pair[1].id)}
+    for each in pair:
+        until("both are known", lambda: set(each.bans()) == expected)
+    pair[0].unban("größe")
+    for each in pair:
+        until("both are lifted", lambda: each.bans() == [])
 
 
 def test_misuse_of_bans(node: Node) -> None:
@@ -124,6 +167,37 @@ def test_topology_in_a_record() -> None:
     assert change.topology is None
 
 
+def test_killed_member_is_told_dead_and_a_restart_is_alive(open_node: Open) -> None:
+    first = open_node()
+    changes = first.changes(kinds=Kind.MEMBERS, no_self=True)
+    second = open_node(first, id="again")
+    second.set("key", 1)
+    until("it is seen", lambda: first.get("again", "key"))
+    second.kill()
+    kinds = []
+    for change in changes:
+        kinds.append(change.kind)
+        if change.kind == Kind.MEMBER_DEAD:
+            assert (
+                change.member == "again"
+                and change.info is not None
+                and change.info.status == MemberStatus.DEAD
+            )
+            break
+    assert kinds[0] == Kind.MEMBER_JOINED and Kind.MEMBER_LEFT not in kinds
+    assert first.get("key") == {} and list(first.get("key", departed=True)) == ["again"]
+    third = open_node(first, id="again")
+    third.wait_for_members(2, timeout=PATIENCE)
+    for change in changes:
+        if change.kind in (Kind.MEMBER_RESTARTED, Kind.MEMBER_ALIVE, Kind.MEMBER_JOINED):
+            break
+    assert change.member == "again"
+    until(
+        "it is alive again",
+        lambda: [each.id for each in first.members() if not each.is_self] == ["again"],
+    )
+
+
 def test_malformed_heartbeat_is_refused() -> None:
     [(texts, number)] = _calls.gossip_statistics_read(b"\x0a\x08\x0a\x06\x0a\x01a\x10\xac\x02")
     assert (texts[0], number) == ("a", 300)
@@ -135,7 +209,6 @@ def test_malformed_heartbeat_is_refused() -> None:
 def test_ban_has_reason_and_time_left(node):
     node.ban("x", "disk full", 3600)
     [ban] = node.bans()
-    assert (ban.member, ban.by) == ("x", node.id)
     assert ban.reason == "disk full" and 1800 < ban.left <= 3600
     with pytest.raises(ValueError, match="a ban cannot last"):
         node.ban("x", duration=-1)
