@@ -1,7 +1,6 @@
 """Members of a release and of today take part in the same election, roster and shared values."""
 
 import contextlib
-import signal
 
 import pytest
 from support.waiting import until, until_equal
@@ -105,9 +104,9 @@ def test_roster_admits_drops_and_excludes_across_versions(cluster, versions):
     # Dropping a paused member takes three of the four votes, so both versions must agree.
     paused = cluster.members.pop("d")
     cluster.crashed.add("d")
-    paused.process.send_signal(signal.SIGSTOP)
+    paused.process.pause()
     check_roster(cluster)
-    paused.process.send_signal(signal.SIGCONT)
+    paused.process.resume()
     until("the exclusion", lambda: "GOSSIP_ERR_EXCLUDED" in paused.roster())
     paused.end()
     cluster.status("d", "DEAD")

@@ -1,7 +1,6 @@
 """Owners, leaders and shared values work while members of a release are in the cluster."""
 
 import contextlib
-import signal
 
 import pytest
 from support.waiting import until, until_equal
@@ -82,7 +81,7 @@ def test_shared_value_passes_an_old_member_and_is_inherited(cluster, old):
     until_equal("the carrier", lambda: between.holders("cluster:=flag"), ["writer"])
 
     # The writer is paused, so the heir can get the value only from the old member.
-    writer.process.send_signal(signal.SIGSTOP)
+    writer.process.pause()
     heir = Member("heir", TODAY, {**cluster.settings, "seeds": between.address()})
     cluster.stack.callback(heir.end)
     heir.wait_synced(PATIENCE_SECONDS)

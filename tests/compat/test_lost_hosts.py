@@ -4,7 +4,6 @@ A paused process stands for a lost host: it is silent, but it does not refuse co
 """
 
 import contextlib
-import signal
 
 import pytest
 from support.waiting import until, until_equal
@@ -40,7 +39,7 @@ def cluster(request):
 def pause(cluster, name):
     member = cluster.members.pop(name)
     cluster.crashed.add(name)
-    member.process.send_signal(signal.SIGSTOP)
+    member.process.pause()
     return member
 
 
@@ -127,7 +126,7 @@ def test_dead_listener_gets_its_messages_across_versions(cluster, versions):
     assert sender.listeners_with_grace("work") == ["a", "b"]
     sender.send("work", "broadcast")
     sender.send_to("b", "work", "named")
-    listener.process.send_signal(signal.SIGCONT)
+    listener.process.resume()
 
     # A gap would appear in the list as True.
     wanted = [["a", text] for text in ("before", "in flight", "broadcast", "named")]

@@ -1,7 +1,6 @@
 """Messages, the automatic quorum and the shared values file, in an upgrade and in a rollback."""
 
 import contextlib
-import signal
 
 import pytest
 from support.waiting import until
@@ -126,11 +125,11 @@ def test_automatic_quorum_needs_voters_of_both_versions(cluster, versions):
 
     leader, term = elected(cluster)
     paused = cluster.members.pop(leader)
-    paused.process.send_signal(signal.SIGSTOP)
+    paused.process.pause()
     successor, later = elected(cluster)
     assert later > term
 
-    paused.process.send_signal(signal.SIGCONT)
+    paused.process.resume()
     assert paused.term() != term, f"{leader} still leads beside {successor}"
     cluster.members[leader] = paused
     assert elected(cluster)[1] >= later

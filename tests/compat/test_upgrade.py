@@ -2,10 +2,10 @@
 
 import contextlib
 import json
-import subprocess
 import sys
 
 import pytest
+from lab import Process
 from support.waiting import until, until_equal
 
 from checkout import HERE, PATIENCE_SECONDS, TODAY, run
@@ -27,23 +27,16 @@ class Member:
         self.name = name
         text = "\n".join(f"{key}={value}" for key, value in {"id": name, **settings}.items())
         env = {**version.environment(), "PYTHONPATH": str(version.root / "bindings/python/src")}
-        pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "text": True}
-        self.process = subprocess.Popen(
-            [sys.executable, HERE / "member.py", text], env=env, **pipes
-        )
+        self.process = Process([sys.executable, HERE / "member.py", text], name, env=env)
 
     def __getattr__(self, function):
         def call(*arguments):
-            print(json.dumps([function, *arguments]), file=self.process.stdin, flush=True)
-            line = self.process.stdout.readline()
-            assert line, f"{self.name} has ended in {function}"
-            return json.loads(line)
+            return json.loads(self.process.request(json.dumps([function, *arguments])))
 
         return call
 
     def end(self):
-        self.process.kill()
-        self.process.communicate()
+        self.process.close()
 
 
 class Cluster:
