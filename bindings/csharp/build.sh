@@ -35,7 +35,14 @@ for file in "${framework/Microsoft.NETCore.App/Microsoft.AspNetCore.App}"/*.dll;
 done
 mono=(-r:/usr/lib/mono/4.5/{mscorlib,System,System.Core}.dll)
 
-csc() { tools/dotnet.sh exec "$roslyn" "${flags[@]}" "$@"; }
+# csc OUTPUT ARGUMENT...
+# The output gets the time at which the compilation began, so a source edited meanwhile is newer.
+csc() {
+    touch "$1.began"
+    tools/dotnet.sh exec "$roslyn" "${flags[@]}" "-out:$1" "${@:2}"
+    touch -r "$1.began" "$1"
+    rm -f "$1.began"
+}
 
 # Fills the array `files`. The bash of macOS has no mapfile.
 find_sources() {
@@ -63,7 +70,7 @@ assembly() {
     find_sources "bindings/csharp/$2"
     # A running program has mapped the old file, so do not write into it.
     rm -f "$1/$2.dll"
-    csc -target:library -nullable:enable "-doc:$1/$2.xml" "-out:$1/$2.dll" "${@:3}" "${files[@]}"
+    csc "$1/$2.dll" -target:library -nullable:enable "-doc:$1/$2.xml" "${@:3}" "${files[@]}"
 }
 
 # program DIRECTORY NAME SOURCES FLAG...
@@ -81,7 +88,7 @@ program() {
   }
 }
 JSON
-    csc "-r:$1/ClusterGossip.dll" "-out:$1/$2.exe" "${@:4}" "${files[@]}"
+    csc "$1/$2.exe" "-r:$1/ClusterGossip.dll" "${@:4}" "${files[@]}"
 }
 
 # The .NET host and its tests, with ASP.NET Core
@@ -132,7 +139,7 @@ protoactor() {
         sed -i 's/public ref struct ParseContext/public unsafe ref struct ParseContext/' \
             "$from/csharp/ParseContext.cs"
         find_sources "$from/csharp"
-        csc -target:library -warnaserror- -warn:0 "-out:$google" "${net[@]}" \
+        csc "$google" -target:library -warnaserror- -warn:0 "${net[@]}" \
             -d:GOOGLE_PROTOBUF_SUPPORT_FAST_STRING,NET5_0 "${files[@]}"
     fi
     mkdir -p "$from/messages"

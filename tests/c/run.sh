@@ -95,13 +95,16 @@ one() { # NAME COMMAND...
 compile() { # NAME COMMAND...
     stamp=$out/$1.built
     shift
-    if [ "$(cat "$stamp" 2>/dev/null)" = "$*" ] &&
+    command="$* $("$1" --version 2>&1 | head -n 1)"
+    if [ "$(cat "$stamp" 2>/dev/null)" = "$command" ] &&
         [ -z "$(find "$here" "$root/include" "$root/bindings/cpp" "$root/tests/conformance/peers" \
             "$root/examples/demo" -type f -newer "$stamp")" ]; then
         return 0
     fi
     rm -f "$stamp"
-    "$@" && echo "$*" >"$stamp"
+    # Written first, so that a source that is edited during the compilation is newer.
+    echo "$command" >"$stamp.new"
+    "$@" && mv "$stamp.new" "$stamp"
 }
 build() { # NAME COMMAND...
     one "$1" compile "$@"
