@@ -73,22 +73,13 @@ fn usual(seed: u64) -> Adversary {
     Adversary::default().odd_sealed(seed)
 }
 
-fn drawn(seed: u64) -> Adversary {
-    Adversary::default().swarm(seed)
-}
-
 fn checked(seed: u64) -> Adversary {
-    Adversary { invariants: true, ..drawn(seed) }
+    Adversary { invariants: true, ..Adversary::default().swarm(seed) }
 }
 
 #[test]
 fn adversary_with_20_members_ends_in_agreement() {
     adversary(0..4, usual);
-}
-
-#[test]
-fn adversary_with_drawn_settings_ends_in_agreement() {
-    adversary(0..6, drawn);
 }
 
 /// A member may answer an observer from another address than it advertises.
