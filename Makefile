@@ -57,7 +57,7 @@ test-all: ## Also runs the slow tests and the seed search. Resumes after an inte
 	@tools/setup.sh build
 	@tools/test.py --all
 
-test-release: ## Also runs the checks for a release: Wine, mutants, the largest simulations and the packages.
+test-release: ## Also runs the checks for a release: Wine, mutants and the packages.
 	@tools/setup.sh build
 	@tools/test.py --release
 
@@ -77,7 +77,7 @@ test-native: ## Runs the portable part of these suites on this system. On macOS,
 	@PATH="$$(tools/dotnet.sh --root):$$PATH" build/venv-native/bin/python -m pytest tests/platforms/test_suites.py tests/platforms/test_cli.py
 
 test-dotnet: ## Builds, tests, packs and uses the C# packages with the .NET SDK. Not part of `make test-all`.
-	@tools/setup.sh build dotnet pytest
+	@tools/setup.sh build dotnet pytest namespaces nftables
 	@$(MAKE) --no-print-directory library
 	@bindings/csharp/test-dotnet.sh
 

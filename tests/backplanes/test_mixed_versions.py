@@ -3,12 +3,11 @@
 from __future__ import annotations
 
 import json
-import os
 import runpy
 import subprocess
 import sys
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from dataclasses import replace
 from pathlib import Path
 
@@ -37,7 +36,7 @@ def old(request: pytest.FixtureRequest) -> Checkout:
     release = build(request.param.name)
     (release.root / "build").mkdir(exist_ok=True)
     for tool in ("dotnet", "node"):
-        if not os.path.lexists(release.root / "build" / tool):
+        with suppress(FileExistsError):
             (release.root / "build" / tool).symlink_to(ROOT / "build" / tool)
     return release
 
@@ -61,7 +60,9 @@ def released(
     """The release's own application for the adapter of `service`."""
     name = request.node.callspec.params["service"]
     if name == "signalr":
-        subprocess.run([old.root / "bindings/csharp/build.sh", "signalr"], check=True)
+        # Shards of this suite share the release's directory.
+        command = [old.root / "bindings/csharp/build.sh", "signalr"]
+        subprocess.run(["flock", old.root / "build", *command], check=True)
     adapters = runpy.run_path(str(old.root / "tests/backplanes/adapters.py"))["ADAPTERS"]
     return service_of(old, adapters[name].command, service, tmp_path / "released")
 

@@ -1,11 +1,12 @@
 """The Kubernetes recipes on a real control plane: the job survives lost hosts, and runs once.
 
-The logs are in build/netns/kubernetes.
+The logs are in build/netns/kubernetes-PID.
 """
 
 from __future__ import annotations
 
 import json
+import os
 import time
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
@@ -41,7 +42,8 @@ LOSSES = {
 
 @pytest.fixture(scope="module")
 def cluster() -> Iterator[WorkerNodes]:
-    with site("kubernetes", ADDRESSES) as made:
+    # Shards of this suite run at the same time, and each needs its own directory.
+    with site(f"kubernetes-{os.getpid()}", ADDRESSES) as made:
         nodes = WorkerNodes(ControlPlane(made))
         keys = made.file("shop-keys", cluster_gossip.new_key())
         nodes.plane.kubectl("create", "secret", "generic", "shop-keys", f"--from-file=keys={keys}")

@@ -112,8 +112,13 @@ class System(Tool):
         return output(self.probe)
 
     def install(self) -> None:
-        if self.packages:
-            apt_install(self.packages)
+        try:
+            if self.packages:
+                apt_install(self.packages)
+        except UnavailableError as error:
+            if not self.remedy:
+                raise
+            raise UnavailableError(f"{error}; if that is installed, {self.remedy}") from None
         if self.version() is None:
             raise UnavailableError(self.remedy or f"this check fails: {self.probe}")
 
@@ -183,7 +188,8 @@ class Script(Local):
     command: str
 
     def recipe(self) -> str:
-        return self.command
+        is_file = self.command.endswith(".sh")
+        return (ROOT / self.command).read_text("utf-8") if is_file else self.command
 
     def populate(self) -> None:
         check(run("bash", "-ec", self.command), f"this command failed: {self.command}")

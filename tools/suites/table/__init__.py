@@ -48,7 +48,9 @@ def owned_files() -> list[str]:
     """The patterns of the files that only some suites read. All other files count for all."""
     patterns = {pattern for step in steps(Level.RELEASE) for pattern in step.reads.split()}
     # A key covers the commands and tool versions that these files define.
-    patterns |= {"tools/suites/*.py", "tools/toolchain/", "tools/setup/", "tools/docs/"}
+    patterns |= {"tools/suites/table/", "tools/toolchain/", "tools/setup/"}
+    # No suite builds the documentation site.
+    patterns |= {"tools/docs/"}
     return [pattern for pattern in patterns if not pattern.startswith("*")]
 
 

@@ -67,7 +67,8 @@ def bindings(level: Level) -> list[Step]:
             "bindings/csharp/test.sh",
             "build build-csharp" + ("" if is_fast else " build-mono"),
             "" if is_fast else "google-protobuf",
-            "bindings/csharp/ bindings/csharp/*.md examples/ tests/edge-cases.txt tests/golden/",
+            "bindings/csharp/ bindings/csharp/*.md examples/ tests/edge-cases.txt tests/golden/"
+            " docs/prometheus/ tools/setup/google-protobuf.sh",
         ),
         c_suite("c-plain", "plain", "build-c"),
         script(
@@ -100,7 +101,8 @@ def across_languages(level: Level) -> list[Step]:
             "tests/golden/ bindings/ docs/",
         ),
         python("scenario", f"{conformance}scenario.py", "build-hosts"),
-        python("mixed", f"{conformance}mixed.py {conformance}sealed.py", "build-hosts"),
+        python("mixed", f"{conformance}mixed.py", "build-hosts"),
+        python("sealed", f"{conformance}sealed.py", "build-hosts"),
         python("history", f"{conformance}history*.py", "build", faults),
         python("situations", f"{conformance}situations.py", "build-hosts"),
         python(
@@ -111,7 +113,13 @@ def across_languages(level: Level) -> list[Step]:
             # A link can point to any file.
             reads=EVERYTHING,
         ),
-        python("node-guide", f"{manual}node_guide.py", "build", "node", f"{NODE} examples/"),
+        python(
+            "node-guide",
+            f"{manual}node_guide.py",
+            "build",
+            "node" if level is Level.FAST else "node pm2",
+            f"{NODE} examples/ benches/node/",
+        ),
         python("cli-usage", "cli/tests/test_usage.py", "build build-rust", reads=DOCS),
         replace(
             python("demo", f"{manual}demo.py", "build-hosts", reads="examples/demo/"),
@@ -134,11 +142,12 @@ def repository() -> list[Step]:
         python("monitoring", f"{repo}monitoring.py", "build build-rust", "promtool", "docs/"),
         python(
             "tools",
-            f"{repo}bench_incidents.py {repo}runner*.py {repo}setup.py tests/lab/test_*.py",
+            f"{repo}bench_incidents.py {repo}runner*.py {repo}setup.py",
             "build",
-            "namespaces nftables",
+            "",
             EVERYTHING,
         ),
+        python("lab", "tests/lab/test_*.py", "build", "namespaces nftables"),
         script("mutants-apply", "tools/sim/mutants.py --check", "", "patch", EVERYTHING),
     ]
 

@@ -17,8 +17,10 @@ class Level(enum.IntEnum):
 
 
 # The sources of each part of the product.
-CORE = "src/ proto/ include/ bindings/c/ build.rs Cargo.toml Cargo.lock"
-CLI = "cli/src/ cli/Cargo.toml"
+# Cargo merges the features that the workspace's packages ask for, so their manifests count too.
+MANIFESTS = "Cargo.toml Cargo.lock cli/Cargo.toml examples/demo/Cargo.toml"
+CORE = f"src/ proto/ include/ bindings/c/ build.rs {MANIFESTS}"
+CLI = "cli/src/"
 CPP = "bindings/cpp/ include/"
 CSHARP = "bindings/csharp/ClusterGossip* bindings/csharp/build.sh bindings/csharp/Directory.*"
 GO = "bindings/go/ include/"

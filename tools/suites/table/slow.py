@@ -47,8 +47,9 @@ def deployments() -> list[Step]:
                 "backplanes",
                 "tests/backplanes/run.sh",
                 "build build-signalr build-releases",
-                f"backplanes node {lab}",
-                f"tests/backplanes/ tests/backplanes/test_* tests/compat/ examples/ {HARNESS} {NODE}",
+                f"backplanes node redis {lab}",
+                f"tests/backplanes/ tests/backplanes/test_* tests/compat/ examples/"
+                f" benches/servers/ {HARNESS} {NODE}",
                 pytest,
             ),
         ),
@@ -56,19 +57,25 @@ def deployments() -> list[Step]:
             "dashboard",
             "tests/dashboard/test.sh",
             "build-cli build-releases",
-            "playwright nginx",
-            f"tests/dashboard/ {DOCS} {PYTHON} examples/",
+            "playwright nginx node",
+            f"tests/dashboard/ {DOCS} {NODE} {PYTHON} examples/",
         ),
         script(
             "outside",
             "tests/outside/test.sh",
             "build",
             f"go {lab}",
-            f"tests/outside/ tests/lab/ benches/ {GO}",
+            f"tests/outside/ tests/lab/ tests/support/ benches/ {GO}",
         ),
         python("actors", f"{test}actors.py", "build-go", lab),
         python("firewalls", f"{test}firewalls.py", "build", lab),
-        python("keyless", f"{test}keyless.py", "build build-rust", lab, f"{DOCS} examples/"),
+        python(
+            "keyless",
+            f"{test}keyless.py",
+            "build build-rust",
+            f"{lab} node",
+            f"{DOCS} {NODE} examples/ tests/golden/",
+        ),
         python("servers", f"{test}servers.py", "build", "app-servers", "examples/"),
         python("flags-service", f"{test}flags_service.py", "build", "app-servers", "examples/"),
         python(
@@ -102,7 +109,7 @@ def deployments() -> list[Step]:
 
 def manual() -> list[Step]:
     """The slow suites that run the manual's programs and commands."""
-    test, shown = "tests/manual/test_", f"{DOCS} examples/ {BINDINGS}"
+    test, shown = "tests/manual/test_", f"{DOCS} examples/ tools/docs/examples.py {BINDINGS}"
     opentelemetry = python(
         "opentelemetry",
         f"{test}opentelemetry.py",
@@ -118,7 +125,7 @@ def manual() -> list[Step]:
             "",
             f"{shown} bindings/csharp/",
         ),
-        python("agent-page", f"{test}agent_page.py", "build build-rust", "nginx", shown),
+        python("agent-page", f"{test}agent_page.py", "build build-rust", "nginx namespaces", shown),
         python("testing-page", f"{test}testing_page.py", "build-go", "node", shown),
         python("examples", f"{test}examples.py", "build-go build-csharp build-rust", "node", shown),
         replace(
@@ -128,7 +135,7 @@ def manual() -> list[Step]:
 
 
 def search() -> Step:
-    """The search stores its own position, so it needs no shards."""
+    """The search stores its own position, so it needs no shards. `--fresh` does not reset it."""
     command = f"tools/simulate.sh search --minutes {SEARCH_MINUTES} --jobs 1"
     return computing(script("sim-search", command, "build-search"))
 
