@@ -216,9 +216,14 @@ fn watch_deletes_an_entry_when_its_owner_goes() {
 #[test]
 fn failure_says_why_there_is_no_access() {
     let (_nodes, seed) = cluster(&Config::new().cluster("cli-name"));
-    let (status, why) = failure(&["-a", &seed, "-c", "other", "--timeout", "1", "members"]);
-    assert_eq!(status, 3);
-    assert!(why.contains(r#"is named "cli-name", not "other""#), "{why}");
+    // On a busy machine, the member may not send its cluster name within the timeout.
+    until("the error names the cluster", || {
+        let (status, why) = failure(&["-a", &seed, "-c", "other", "--timeout", "1", "members"]);
+        assert_eq!(status, 3);
+        let is_named = why.contains(r#"is named "cli-name", not "other""#);
+        assert!(is_named || why.contains("no answer"), "{why}");
+        is_named
+    });
 
     let closed = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap();
     let (status, why) = failure(&["-a", &closed.to_string(), "--timeout", "1", "members"]);
