@@ -102,9 +102,10 @@ def test_table_names_only_existing_builds_tools_and_files(level):
 def test_each_program_of_rust_tests_is_in_a_suite():
     commands = " ".join(f"{suite.command} " for suite in table.suites(Level.FAST))
     programs = [main.parent.name for main in ROOT.glob("tests/*/main.rs")]
-    programs += [file.stem for file in ROOT.glob("tests/*.rs")] + ["protocol"]
+    programs += [file.stem for file in ROOT.glob("tests/*.rs")]
     programs += [file.stem for file in ROOT.glob("cli/tests/*.rs")]
     assert programs and not [name for name in programs if f"--test {name} " not in commands]
+    assert "-p gossip-protocol-tests " in commands
 
 
 def test_each_pytest_module_is_in_a_suite():

@@ -46,7 +46,7 @@ def test_every_group_names_existing_tools():
     "suite, tools",
     [
         ("protocol", []),
-        ("python", ["pytest"]),
+        ("python", ["pytest", "binutils"]),
         ("node", ["nodejs", "npm-packages"]),
         ("monitoring", ["pytest", "promtool"]),
     ],
