@@ -84,6 +84,21 @@ fn incidents_leave_the_cluster_working() {
 }
 
 #[test]
+fn lossy_stream_of_fragmented_values_is_not_a_storm() {
+    let how = Adversary {
+        members: 3,
+        workloads: vec![Workload::Latency],
+        settings: vec![("max_packet".into(), "576".into())],
+        ..Adversary::default()
+    };
+    let drill =
+        StreamDrill { carrier: Carrier::Writes, rate: 900, disturbance: Disturbance::PacketLoss };
+    for seed in seeds(2) {
+        must(seed, adversary::run_drill(seed, &how, Drill::DisturbStream(drill)));
+    }
+}
+
+#[test]
 fn election_on_three_hosts_survives_the_loss_of_one() {
     let drills = [
         HostDrill { leaver: Some(Role::Leader), ..FOLLOWER_LOST },

@@ -19,6 +19,10 @@ use crate::world::{Network, Uplink, World};
 /// Size in bytes of each value.
 const VALUE_SIZE: usize = 1000;
 
+/// Datagrams that a value needs with the smallest `max_packet`: three fragments and an
+/// acknowledgement.
+const DATAGRAMS_PER_VALUE: u64 = 4;
+
 /// Number of keys that a stream of writes cycles through, and of the values in a burst.
 const KEYS: u64 = 300;
 
@@ -96,6 +100,8 @@ impl Run<'_> {
     pub(super) fn disturb_stream(&mut self, drill: StreamDrill) -> Result<(), String> {
         let [reader, sender] = self.draw_listener_and_sender();
         let mut stream = Stream { drill, sender, reader, sent: 0 };
+        // What the application asks for is not a storm. Retransmissions still count as one.
+        self.world.most_between_two += u64::from(drill.rate) * DATAGRAMS_PER_VALUE;
         let before = self.measure(&mut stream)?;
         self.interrupt(&mut stream)?;
         let size = self.world.members().len();
