@@ -139,6 +139,8 @@ pub struct SimNode {
     pub started: Time,
     pub ended: Option<Time>,
     pub leaving: bool,
+    /// Time of the first call of [`World::leave`].
+    pub leave_began: Option<Time>,
     /// Time of the last fault that touched the node.
     pub disturbed: Time,
     /// See [`World::note_stale_members`].
@@ -370,6 +372,7 @@ impl World {
             started: self.now,
             ended: None,
             leaving: false,
+            leave_began: None,
             disturbed: self.now,
             reintroduced: self.now,
             faults: 0,
@@ -490,6 +493,7 @@ impl World {
         let now = self.now;
         self.disturb(node);
         self.nodes[node].leaving = true;
+        self.nodes[node].leave_began.get_or_insert(now);
         self.nodes[node].note_clocks(now);
         for (seat, _) in &self.nodes[node].seats {
             self.leases.resign(now, &seat.name, node);

@@ -11,7 +11,7 @@ pub enum Voter {
     Running,
     /// It has exited cleanly, and other members have acknowledged that.
     Left,
-    /// The same, but before another voter vanished, which may have been its delegate.
+    /// The same, but it began to leave before another voter vanished, which may be its delegate.
     LeftBeforeLoss,
     /// It has stopped unannounced, but the others can find that out: its host refuses connections,
     /// it is banned, another member has its ID, or the registry has dropped it.

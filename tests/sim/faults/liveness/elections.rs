@@ -106,8 +106,10 @@ fn voter_sets(world: &World, name: &str, survivors: &BTreeSet<usize>) -> Vec<Vec
     let ended = |life| world.nodes[world.oracle.node(life)?].ended;
     let has_vanished = |life: &LifeId| describe_voter(world, *life, survivors) == Voter::Vanished;
     let last_loss = newest.iter().filter(has_vanished).filter_map(ended).max();
+    // A voter chooses its delegate when it begins to leave, which can be long before it exits.
+    let leave_began = |life| world.nodes[world.oracle.node(life)?].leave_began.or(ended(life));
     let describe = |life: &LifeId| match describe_voter(world, *life, survivors) {
-        Voter::Left if ended(*life) < last_loss => Voter::LeftBeforeLoss,
+        Voter::Left if leave_began(*life) < last_loss => Voter::LeftBeforeLoss,
         voter => voter,
     };
     newest.sets().map(|set| set.iter().map(describe).collect()).collect()
@@ -153,5 +155,42 @@ impl Run<'_> {
             names.filter_map(|name| watch.describe(&run.world, name, callers)).collect()
         };
         self.require(deadline, observe).map(drop)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use cluster_gossip::LeaderOptions;
+    use cluster_gossip::model::NodeState;
+
+    use super::*;
+    use crate::run::{MS, SECOND, at_rest};
+    use crate::world::{Latency, Network};
+
+    /// B can reach only A, and delegates its vote to A. A's host is lost before B exits. C cannot
+    /// tell that from a partition in which A leads with two votes.
+    #[test]
+    fn voter_whose_delegate_vanishes_before_it_exits_has_left_before_the_loss() {
+        const NAME: &str = "test";
+        let options = LeaderOptions::new().auto_quorum().lease(SECOND);
+        let mut world = at_rest(0, Network::default(), 3);
+        (0..3).for_each(|node| world.stand(node, NAME, options).unwrap());
+        world.run(3 * SECOND);
+        let survivor = world.leaders(NAME)[0];
+        let [leaver, delegate] = [1, 2].map(|n| (survivor + n) % 3);
+
+        world.net.latency = Latency::exponential(4 * MS, MS);
+        world.partition(&[survivor]);
+        world.leave(leaver);
+        let is_announcing = |w: &World| w.nodes[leaver].store.state() == NodeState::Leaving;
+        assert!(world.run_until(SECOND / 2, MS, is_announcing));
+        world.lose_host(delegate);
+        world.heal();
+        world.run(10 * SECOND);
+
+        assert!(world.nodes[leaver].ended > world.nodes[delegate].ended);
+        assert!(world.leaders(NAME).is_empty());
+        let sets = voter_sets(&world, NAME, &survivors(&world));
+        assert!(sets[0].contains(&Voter::LeftBeforeLoss), "{sets:?}");
     }
 }
