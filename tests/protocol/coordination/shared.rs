@@ -189,6 +189,65 @@ fn write_of_a_banned_member_counts_once_the_ban_is_lifted() {
     assert_all_read(0, &world, "k=v");
 }
 
+/// Starts three members, of which m0 shares a value and m1 is banned.
+fn cluster_with_a_ban(seed: u64) -> World {
+    let mut world = at_rest(seed, Network::default(), 3);
+    world.call(2, |engine, now| engine.ban(now, "m1")).unwrap();
+    share(&mut world, 0, "k", "v");
+    world.run(SECOND);
+    world
+}
+
+#[test]
+fn newcomer_prefers_any_synced_member_to_a_banned_one() {
+    for seed in seeds(4) {
+        let mut world = cluster_with_a_ban(seed);
+        // Only m1 and m2 still have the value, and m2 cannot republish it yet.
+        world.pause(2, SECOND);
+        world.leave(0);
+        world.run(100 * MS);
+        world.kill(0);
+        let node = world.start("newcomer", &[1], |_| ());
+        assert!(world.run_until(10 * SECOND, MS, |w| w.nodes[node].store.is_synced()));
+        assert!(read(&world, node).contains_key("k"), "seed {seed}");
+    }
+}
+
+#[test]
+fn banned_members_alone_do_not_block_a_newcomer() {
+    let mut world = cluster_with_a_ban(0);
+    world.kill(0);
+    world.kill(2);
+    world.run(10 * SECOND);
+    let node = world.start("newcomer", &[1], |_| ());
+    assert!(world.run_until(5 * SECOND, MS, |w| w.nodes[node].store.is_synced()));
+    world.call(node, |engine, now| engine.unban(now, "m1")).unwrap();
+    world.run(2 * SECOND);
+    assert_all_read(0, &world, "k=v");
+}
+
+#[test]
+fn write_of_a_banned_member_counts_if_the_ban_ends_while_it_is_unreachable() {
+    let mut world = at_rest(0, Network::default(), 3);
+    world.partition(&[2]);
+    world.call(0, |engine, now| engine.ban(now, "m2")).unwrap();
+    world.run(200 * MS);
+    share(&mut world, 2, "k", "v");
+    share(&mut world, 1, "other", "v");
+    world.heal();
+    world.run(10 * SECOND);
+    world.partition(&[2]);
+    world.run(15 * SECOND);
+    world.call(0, |engine, now| engine.unban(now, "m2")).unwrap();
+    world.run(SECOND);
+    // A holder's departure makes m0 review all keys.
+    world.kill(1);
+    world.run(3 * SECOND);
+    world.heal();
+    world.run(40 * SECOND);
+    assert_all_read(0, &world, "k=v other=v");
+}
+
 #[test]
 fn expired_value_revives_no_older_one_and_is_forgotten_at_last() {
     let mut world = World::new(0, Network::default());

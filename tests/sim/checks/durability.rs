@@ -94,7 +94,8 @@ fn peers<'a>(world: &'a World, node: &'a SimNode) -> impl Iterator<Item = &'a Si
 
 /// Checks a node that has just reported synced. All synced members have had `floor` since it
 /// started, so it can lack a version only by bootstrapping. That is wrong if it lists a synced
-/// member, or if a seed is synced and `bootstrap_timeout` has not passed.
+/// member, or if a seed is synced and `bootstrap_timeout` has not passed. The exception is a
+/// cluster whose synced members are all banned, because a ban hides their values.
 pub fn synced(world: &World, node: usize, floor: &Versions) -> Result<(), String> {
     let node = &world.nodes[node];
     // A node that has banned a value's holder receives the value, but must not show it.
@@ -108,6 +109,16 @@ pub fn synced(world: &World, node: usize, floor: &Versions) -> Result<(), String
         !has_reached(world, node, key, **wanted) && !is_withheld(key, **wanted)
     });
     let Some((key, _)) = lacking else { return Ok(()) };
+    // A node does not list a banned member as present, so `peers` leaves it out.
+    let is_banned = |other: &SimNode| node.store.members.is_banned(other.nonce);
+    let is_synced = |other: &SimNode| other.takes_part() && other.store.is_synced();
+    let has_banned_source =
+        world.nodes.iter().any(|it| it.nonce != node.nonce && is_synced(it) && is_banned(it));
+    // A peer that has started later may have synced a moment ago, unknown to this node.
+    let mut older = peers(world, node).filter(|peer| peer.started <= node.started);
+    if has_banned_source && !older.any(is_synced) {
+        return Ok(());
+    }
     let (age, timeout) = (world.now.since(node.started), node.settings.bootstrap_timeout);
     // A group of unsynced members bootstraps when the first of them times out.
     let waited = peers(world, node).map(|peer| world.now.since(peer.started)).fold(age, Ord::max);

@@ -49,7 +49,8 @@ pub(crate) struct Carrier {
     agenda: Agenda,
     /// The members with copies, and whether each counted as a carrier at the last look.
     carriers: BTreeMap<LifeId, bool>,
-    /// Keys with copies of banned members, which count when the ban is lifted.
+    /// Keys with copies of banned members, which count when the ban is lifted and the member is
+    /// present.
     withheld: BTreeSet<Box<str>>,
     /// This node could publish at the last look.
     could_write: bool,
@@ -76,11 +77,13 @@ struct Look {
     is_last: bool,
 }
 
+/// Whether this node is a synced member that stays, even if it is banned.
+fn keeps_values(cx: &Context) -> bool {
+    cx.members.role().writes() && cx.store.is_synced() && cx.is_staying()
+}
+
 fn can_write(cx: &Context) -> bool {
-    cx.members.role().writes()
-        && cx.store.is_synced()
-        && cx.is_staying()
-        && cx.store.state() != NodeState::Banned
+    keeps_values(cx) && cx.store.state() != NodeState::Banned
 }
 
 /// Whether the copies of a member carry their values. Those of a suspect may never reach a
@@ -115,7 +118,7 @@ impl Carrier {
     /// shared value. It outlasts the values, so that their deletion is never forgotten.
     fn announce(&mut self, cx: &mut Context) {
         let former = cx.store.mark_of(cx.me());
-        if former.is_none() && !can_write(cx) {
+        if former.is_none() && !keeps_values(cx) {
             return;
         }
         let is_needed = former.is_some() || cx.store.shared_size().0 > 0;
@@ -127,9 +130,11 @@ impl Carrier {
         if self.history.is_none() {
             return;
         }
+        // A banned node republishes nothing. Only newcomers that do not know of the ban see this.
+        let is_banned = cx.store.state() == NodeState::Banned;
         // Only newcomers need it, and each change is a message to all.
-        let has_orphans =
-            (self.is_reviewing || self.agenda.has_orphans()) && heirs::has_newcomer(cx);
+        let has_orphans = (is_banned || self.is_reviewing || self.agenda.has_orphans())
+            && heirs::has_newcomer(cx);
         let mark = Mark { doubts: self.doubt.is_some(), has_orphans, history: self.history };
         // Fails only if this node has left or failed, and then it inherits nothing.
         if former.map(|former| Mark { history: self.published_history, ..former }) != Some(mark) {
@@ -142,7 +147,7 @@ impl Carrier {
     fn review_all(&mut self, cx: &Context) {
         (self.could_write, self.is_reviewing) = (can_write(cx), cx.store.shared_size().0 > 0);
         self.carriers.clear();
-        for key in cx.store.shared_keys().into_iter().chain(std::mem::take(&mut self.withheld)) {
+        for key in cx.store.shared_keys().into_iter().chain(self.withheld.iter().cloned()) {
             self.agenda.hasten(&key, cx.now);
         }
     }
@@ -271,11 +276,13 @@ impl Carrier {
     /// The copies of a key that carriers have.
     fn present_copies(&mut self, cx: &Context, key: &str) -> Vec<Entry> {
         let mut copies = cx.store.shared_copies(key);
+        let was_withheld = self.withheld.remove(key);
         copies.retain(|copy| {
             let life = copy.head().life.nonce;
             let status = cx.store.members.status(life);
             let counts = *self.carriers.entry(life).or_insert_with(|| is_carrier(cx, life));
-            if status == MemberStatus::Banned {
+            // A's ban may end while A counts as dead. Its copies must still count if it returns.
+            if !status.is_present() && (was_withheld || cx.store.members.is_banned(life)) {
                 self.withheld.insert(key.into());
             }
             counts && status.is_present()

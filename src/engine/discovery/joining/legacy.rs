@@ -13,8 +13,8 @@ use crate::time::Time;
 /// so a member that is older than the cohort has had time to receive the state.
 const COHORT: Duration = Duration::from_secs(1);
 
-/// Whether equality with this member makes a node synced. `cutoff`: see [`legacy_cutoff`].
-pub(super) fn is_source(cx: &Context, member: &Member, cutoff: Time) -> bool {
+/// Whether this member has the cluster's state. `cutoff`: see [`legacy_cutoff`].
+pub(super) fn counts_as_synced(cx: &Context, member: &Member, cutoff: Time) -> bool {
     member.claim.stage == JoinStage::Synced
         && (states_stage(cx, member) || member.claim.since <= cutoff)
 }

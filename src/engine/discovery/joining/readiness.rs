@@ -14,12 +14,14 @@ use crate::collections::hash::HashMap;
 use crate::engine::context::Context;
 use crate::engine::discovery::joining::ballot::Ballot;
 use crate::engine::discovery::joining::join::Joining;
-use crate::engine::discovery::joining::legacy::{is_source, legacy_cutoff};
+use crate::engine::discovery::joining::legacy::{counts_as_synced, legacy_cutoff};
 use crate::engine::effects::Equality;
+use crate::engine::members::member::Member;
 use crate::engine::membership::update;
 use crate::engine::sync::Sync;
 use crate::engine::sync::catch_up::{CatchUp, Coverage};
 use crate::engine::timers::Timer;
+use crate::model::event::Level;
 use crate::model::{JoinStage, LifeId};
 use crate::store::news::News;
 use crate::time::Time;
@@ -31,6 +33,31 @@ const INTERVAL: Duration = Duration::from_millis(50);
 
 /// A position that no comparison reaches.
 const PENDING: u64 = u64::MAX;
+
+/// Whether equality with this member makes a node synced. `cutoff`: see [`legacy_cutoff`].
+///
+/// A banned member does not take over shared values, so it is the last resort. For example, A is
+/// banned, and B has just lost the member that held a value. A node that matched only A would miss
+/// the value that B is republishing.
+fn is_source(cx: &Context, member: &Member, cutoff: Time) -> bool {
+    let is_banned = |member: &Member| cx.store.members.is_banned(member.claim.nonce);
+    let is_better = |other: &Member| {
+        other.is_present() && other.claim.stage == JoinStage::Synced && !is_banned(other)
+    };
+    counts_as_synced(cx, member, cutoff)
+        && !(is_banned(member) && cx.members.others().any(|(_, other)| is_better(other)))
+}
+
+fn become_synced(cx: &mut Context, source: LifeId) {
+    if cx.store.members.is_banned(source) {
+        cx.log(Level::Warn, || {
+            "every synced member is banned, so this node starts without the shared values that \
+             only they have; lift a ban to recover the values"
+                .to_owned()
+        });
+    }
+    update::become_synced(cx);
+}
 
 /// The progress of an unsynced member.
 #[derive(Debug, Default)]
@@ -61,7 +88,7 @@ impl Readiness {
         self.track_handoff(cx);
         let is_current = self.claims.get(&peer).is_none_or(|changed| *changed <= position);
         if is_source && is_current && self.handoff_end <= position && sync.holes.settle(cx) {
-            update::become_synced(cx);
+            become_synced(cx, peer);
         } else {
             cx.timers.hasten(Timer::Readiness, self.next.max(cx.now));
         }
@@ -99,7 +126,7 @@ impl Readiness {
             self.catch_up = CatchUp::default();
         } else if self.catch_up.add(coverage, held) && sync.holes.settle(cx) {
             sync.end_bootstrap(cx);
-            update::become_synced(cx);
+            become_synced(cx, peer);
         }
     }
 
@@ -173,7 +200,8 @@ impl Readiness {
         let outlook = joining.seeds.outlook(cx);
         let present = cx.members.others().map(|(_, m)| m).filter(|m| m.is_present());
         let synced = present.filter(|m| m.claim.stage == JoinStage::Synced);
-        match synced.min_by_key(|m| (!m.is_responsive(), m.claim.since)) {
+        let is_banned = |member: &Member| cx.store.members.is_banned(member.claim.nonce);
+        match synced.min_by_key(|m| (is_banned(m), !m.is_responsive(), m.claim.since)) {
             None if !cx.members.has_company() => {
                 format!("it has not reached another member{outlook}")
             }
