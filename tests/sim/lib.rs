@@ -11,6 +11,7 @@
 //! | [`checks`] | what must hold in every run |
 //! | [`search`] | the seed search: a CPU budget and a weighted table of configurations |
 //! | [`measure`] | figures of one value, and of many writers |
+//! | [`memory`] | an allocator that counts memory and injects failures |
 //! | [`figures`] | limits for the median of a figure over several seeds |
 //! | [`run`] | helpers of tests: start a cluster, wait for agreement, report the seed |
 
@@ -18,6 +19,7 @@ pub mod checks;
 pub mod faults;
 pub mod figures;
 pub mod measure;
+pub mod memory;
 pub mod run;
 pub mod search;
 pub mod surges;

@@ -3,7 +3,6 @@
 
 mod liar;
 mod limits;
-mod memory;
 mod out_of_memory;
 mod records;
 mod sealed;
@@ -19,10 +18,14 @@ use cluster_gossip::wire::packet::{self, Head};
 use cluster_gossip::wire::segment::SegmentHead;
 use gossip_sim::checks::{self, aftermath};
 use gossip_sim::faults::forge::{self, Forger, raw, record_of_nobody, segment};
+use gossip_sim::memory;
 use gossip_sim::run::{MS, SECOND, at_rest, cluster, must};
 use gossip_sim::world::{Network, World};
 use proptest::collection::vec;
 use proptest::prelude::*;
+
+#[global_allocator]
+static ALLOCATOR: memory::Counting = memory::Counting;
 
 /// Maximum memory in bytes of a small cluster after an attack, besides keys and values.
 const HELD_MAX: isize = 8 << 20;

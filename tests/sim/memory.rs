@@ -65,7 +65,9 @@ fn note(bytes: isize) {
     });
 }
 
-struct Counting;
+/// A test program installs this as its `#[global_allocator]`. It is defined in this crate because
+/// the scenarios are compiled without optimization, and every allocation of the engine calls it.
+pub struct Counting;
 
 // SAFETY: each call goes to the system's allocator unchanged, or reports failure with null.
 unsafe impl GlobalAlloc for Counting {
@@ -102,6 +104,3 @@ unsafe impl GlobalAlloc for Counting {
         unsafe { System.realloc(at, layout, size) }
     }
 }
-
-#[global_allocator]
-static ALLOCATOR: Counting = Counting;
