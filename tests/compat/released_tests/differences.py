@@ -10,7 +10,13 @@ from released_tests import Result
 
 FILE = Path(__file__).with_name("differences.toml")
 # The only changes that a release does not promise to avoid.
-CATEGORIES = ("message text", "private name", "formerly refused input", "corrected result")
+CATEGORIES = (
+    "message text",
+    "private name",
+    "formerly refused input",
+    "corrected result",
+    "library size",
+)
 
 
 class Difference(NamedTuple):
