@@ -19,6 +19,8 @@ here=$(cd "$(dirname "$0")" && pwd)
 root=$(cd "$here/../.." && pwd)
 library=${CLUSTER_GOSSIP_LIBRARY:-$root/target/release/libcluster_gossip.so}
 out=$root/build/c-$mode
+# TEST_ALL changes the compiler flags. A shared directory would be rebuilt at each switch.
+[ "$mode" != plain ] || out=$out${TEST_ALL:+-all}
 CC=${CC:-gcc}
 CXX=${CXX:-g++}
 passed=0 failed=0 skipped=0

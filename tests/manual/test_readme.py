@@ -189,22 +189,6 @@ def test_readme_program_runs_in_two_terminals(desk):
     play_readme(desk, desk.open("README.md"))
 
 
-@pytest.mark.slow
-def test_readme_installs_what_its_program_needs(desk):
-    shutil.rmtree(desk.folder / "venv")
-    for name in run("git ls-files", cwd=ROOT).splitlines():
-        (desk.folder / name).parent.mkdir(parents=True, exist_ok=True)
-        shutil.copy(ROOT / name, desk.folder / name, follow_symlinks=False)
-    for name in ("PYTHONPATH", "CLUSTER_GOSSIP_LIBRARY", "CLUSTER_GOSSIP_COMMAND"):
-        desk.env.pop(name, None)
-    # It shall show that nothing is missing, not give a fast library.
-    desk.env.update(CARGO_PROFILE_RELEASE_LTO="off", CARGO_PROFILE_RELEASE_OPT_LEVEL="0")
-    page = desk.open("README.md")
-    desk.start(page.blocks["install"]).ends(BUILD_SECONDS)
-    play_readme(desk, page)
-    desk.start("venv/bin/cluster-gossip --version").ends()
-
-
 def test_readme_c_program_joins_the_python_one(desk):
     page = desk.open("README.md")
     command = built(page, "c", "load.c")

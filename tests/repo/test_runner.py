@@ -110,7 +110,7 @@ def test_each_program_of_rust_tests_is_in_a_suite():
 
 def test_each_pytest_module_is_in_a_suite():
     modules = select(Sources(ROOT, []).files, ["*/test_*.py"])
-    reads = " ".join(suite.reads for suite in table.suites(Level.FULL)).split()
+    reads = " ".join(suite.reads for suite in table.suites(Level.RELEASE)).split()
     assert modules and modules <= select(modules, [each for each in reads if each != "*"])
 
 

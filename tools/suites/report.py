@@ -106,7 +106,8 @@ class Report:
         counts, reason = judge(result, text)
         is_bad = counts.failed or (self.skips_fail and counts.skipped)
         verdict = ("FAILED" if is_bad else "ok") + (f", {counts}" if step.count else "")
-        print(f"{step.name}: {verdict} in {result.seconds:.0f} s{': ' if reason else ''}{reason}")
+        times = f"{result.seconds:.0f} s ({result.processor_seconds:.0f} CPU s)"
+        print(f"{step.name}: {verdict} in {times}{': ' if reason else ''}{reason}")
         if is_bad:
             names = failures(text)[:NAMES_MAX] or [reason or "skipped a test"]
             self.problems += [f"{step.name}: {name[:200]}" for name in names]

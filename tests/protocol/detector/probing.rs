@@ -58,7 +58,7 @@ fn running_member_under_loss_is_not_declared_dead() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "large"]
 fn stopped_process_returns_without_being_declared_dead() {
     for (share, seed, loss) in [(1, 0, 0.01), (10, 1, 0.05), (25, 2, 0.05), (25, 3, 0.2)] {
         let mut world = at_rest(seed, Network { loss, ..Network::default() }, 100);
@@ -129,7 +129,7 @@ fn wronged(world: &mut World, seed: u64, share: f64, time: Duration) -> Vec<Stri
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "large"]
 fn woken_process_does_not_believe_stale_packets() {
     // Includes loss, because a lost connection attempt does not prove that the host is gone.
     for (loss, share) in [(0.0, 0.25), (0.05, 0.25), (0.2, 0.1)] {

@@ -70,7 +70,7 @@ fn values_arrive_although_a_proxy_drops_streams() {
 
 /// The newcomer turns to another member whenever a transfer does not begin.
 #[test]
-#[ignore = "slow"]
+#[ignore = "large"]
 fn newcomer_to_many_members_gets_everything_behind_a_proxy() {
     for seed in seeds(1) {
         // With 1,000 members their table goes on a stream too.

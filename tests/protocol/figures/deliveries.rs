@@ -5,7 +5,7 @@ use gossip_sim::figures;
 use crate::coordination::deliveries::spread_and_proven;
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "large"]
 fn delivery_is_proven_soon_and_costs_nothing_without_a_wait() {
     figures::check(9, |seed, figures| {
         for rumors in [true, false] {

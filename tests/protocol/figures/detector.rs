@@ -22,7 +22,7 @@ fn idle_member_sends_less_than_96_bytes_a_second() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "large"]
 fn crash_is_known_to_all_within_seconds() {
     figures::check(9, |seed, figures| {
         for (n, loss) in [(2, 0.0), (3, 0.0), (20, 0.0), (100, 0.0), (100, 0.05)] {
@@ -54,7 +54,7 @@ fn prober_of_killed_processes_keeps_its_health() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "large"]
 fn lost_host_is_known_to_all_in_seconds_despite_heavy_loss() {
     figures::check(9, |seed, figures| {
         let mut world = at_rest(seed, Network::default(), 100);
@@ -72,7 +72,7 @@ fn lost_host_is_known_to_all_in_seconds_despite_heavy_loss() {
 
 /// A member that misses every try of the rumor learns of a death only at a later comparison.
 #[test]
-#[ignore = "slow"]
+#[ignore = "large"]
 fn rumor_of_death_reaches_all_despite_heavy_loss() {
     figures::check(11, |seed, figures| {
         let mut world = at_rest(seed, Network::default(), 100);
@@ -102,7 +102,7 @@ fn until_cut_off(world: &mut World, few: &[usize]) -> Duration {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "large"]
 fn few_members_that_are_cut_off_know_it_in_seconds() {
     figures::check(9, |seed, figures| {
         let mut world = at_rest(seed, Network::default(), 150);
@@ -112,7 +112,7 @@ fn few_members_that_are_cut_off_know_it_in_seconds() {
 
 /// Random voters are all behind the partition.
 #[test]
-#[ignore = "slow"]
+#[ignore = "large"]
 fn members_that_are_cut_off_vote_for_each_other() {
     figures::check(5, |seed, figures| {
         let mut world = at_rest(seed, Network::default(), 300);

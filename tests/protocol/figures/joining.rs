@@ -8,7 +8,7 @@ use crate::helpers::{address_of, equal_cluster, start_with};
 
 /// Each member proves the address of each other one, which must not delay them.
 #[test]
-#[ignore = "slow"]
+#[ignore = "large"]
 fn three_hundred_members_starting_together_agree_soon() {
     figures::check(5, |seed, figures| {
         let mut world = World::new(seed, Network::default());
@@ -21,7 +21,7 @@ fn three_hundred_members_starting_together_agree_soon() {
 
 /// All bytes that arrive in its first five seconds, in datagrams and on streams.
 #[test]
-#[ignore = "slow"]
+#[ignore = "large"]
 fn newcomer_to_250_members_behind_one_name_receives_little() {
     figures::check(5, |seed, figures| {
         let mut world = equal_cluster(seed, Network::default(), 250);

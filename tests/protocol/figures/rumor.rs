@@ -36,7 +36,7 @@ fn rumor_costs_little_more_than_its_payload() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "large"]
 fn rumor_under_loss_does_not_wait_for_gossip_interval() {
     figures::check(9, |seed, figures| {
         let f = spread(seed, 100, 1024, lossy(0.1), 0.0, 101);
@@ -47,7 +47,7 @@ fn rumor_under_loss_does_not_wait_for_gossip_interval() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "large"]
 fn rumor_past_stopped_members_is_not_delayed() {
     figures::check(9, |seed, figures| {
         let f = spread(seed, 100, 1024, lossy(0.0), 0.05, 31);
@@ -58,7 +58,7 @@ fn rumor_past_stopped_members_is_not_delayed() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "large"]
 fn rumor_to_thousand_members_takes_few_more_hops() {
     figures::check(5, |seed, figures| {
         let mut world = equal_cluster(seed, lossy(0.0), 1000);

@@ -10,7 +10,7 @@ use crate::membership::surges::{
 };
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "large"]
 fn halves_die_in_groups_and_return_with_few_refutations() {
     figures::check(5, |seed, figures| {
         // The second partition lasts until the entries of the other side are removed.
@@ -32,7 +32,7 @@ fn halves_die_in_groups_and_return_with_few_refutations() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "large"]
 fn sides_that_move_join_and_die_heal_on_bad_networks() {
     figures::check(5, |seed, figures| {
         for (has_regions, first) in [(false, 80), (false, 144), (true, 80), (true, 144)] {
@@ -60,7 +60,7 @@ fn sides_that_move_join_and_die_heal_on_bad_networks() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "large"]
 fn sides_that_have_moved_entirely_heal_by_a_name() {
     figures::check(5, |seed, figures| {
         for first in [100, 180] {
@@ -96,7 +96,7 @@ fn lone_member_finds_a_moved_cluster_soon() {
 /// Most runs need about 128 validations, but three in ten need 32 more. The median of nine seeds
 /// would land in that group after one in ten engine changes, and that of 41 after one in 300.
 #[test]
-#[ignore = "slow"]
+#[ignore = "large"]
 fn newcomer_proves_few_members_and_gets_all_entries_at_once() {
     figures::check(41, |seed, figures| {
         let mut world = quiet(seed, 300);
@@ -108,7 +108,7 @@ fn newcomer_proves_few_members_and_gets_all_entries_at_once() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "large"]
 fn many_join_while_others_die_with_few_packets() {
     figures::check(5, |seed, figures| {
         let mut world = quiet(seed, 200);
@@ -124,7 +124,7 @@ fn many_join_while_others_die_with_few_packets() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "large"]
 fn sides_that_have_forgotten_each_other_heal_by_a_seed() {
     figures::check(5, |seed, figures| {
         let mut world = World::new(seed, Network::default());
@@ -143,7 +143,7 @@ fn sides_that_have_forgotten_each_other_heal_by_a_seed() {
 
 /// In the sums, the older deaths would make nearly all ranges differ.
 #[test]
-#[ignore = "slow"]
+#[ignore = "large"]
 fn older_deaths_stay_out_of_the_sums_of_a_side() {
     figures::check(5, |seed, figures| {
         let mut world = quiet(seed, 230);
@@ -158,13 +158,13 @@ fn older_deaths_stay_out_of_the_sums_of_a_side() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "large"]
 fn sealed_sides_with_small_packets_heal_soon() {
     figures::check(5, |seed, figures| figures.below("time", sealed_sides_heal(seed), 3 * SECOND));
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "large"]
 fn newcomers_wait_briefly_for_admission() {
     figures::check(9, |seed, figures| {
         figures.below("time", waiting_newcomers_settle(seed), 2 * SECOND);

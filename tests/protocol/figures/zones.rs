@@ -51,7 +51,7 @@ fn value_crosses_once_to_each_zone() {
 
 /// Each member probes another zone in the second after a change.
 #[test]
-#[ignore = "slow"]
+#[ignore = "large"]
 fn probes_add_little_to_the_bytes_between_far_zones() {
     figures::check(5, |seed, figures| {
         let mut world = regions(seed, "150,150,150", 200, Profile::Lan);

@@ -133,7 +133,7 @@ fn rounds_of_proto_actor(members: usize) -> u32 {
 /// `Large_cluster_should_get_topology_consensus`, with rumors and with the seed's gossip alone:
 /// fan-out 3 at each interval.
 #[test]
-#[ignore = "slow"]
+#[ignore = "large"]
 fn large_cluster_agrees_on_its_topology() {
     println!("300 members of Proto.Actor: {} rounds", rounds_of_proto_actor(300));
     for rumors in [true, false] {

@@ -16,7 +16,7 @@ from ..step import Step
 from .builds import builds
 from .fast import across_languages, bindings, linters, repository, rust
 from .parts import Level
-from .slow import deployments, manual, release_checks, search, slow_checks
+from .slow import compatibility, deployments, manual, release_checks, search, slow_checks
 
 __all__ = ["Level", "owned_files", "preparation", "steps", "suites"]
 
@@ -28,7 +28,7 @@ def suites(level: Level, names: Sequence[str] = ()) -> list[Step]:
     """
     found = rust(level) + bindings(level) + across_languages(level) + linters(level) + repository()
     if level >= Level.FULL:
-        found = [search(), *deployments(), *found, *slow_checks(), *manual()]
+        found = [*deployments(), *compatibility(), *found, *slow_checks(), *manual(), search()]
     if level >= Level.RELEASE:
         found += release_checks()
     prefixes = tuple(f"{name}-" for name in set(names) - {suite.suite for suite in found})

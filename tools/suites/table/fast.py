@@ -20,6 +20,7 @@ from .parts import (
     python,
     script,
     shards,
+    simulations,
 )
 
 
@@ -29,9 +30,8 @@ def rust(level: Level) -> list[Step]:
     protocol = computing(
         Step("protocol", f"cargo test {PROTOCOL}", "build-protocol", "", "tests/protocol/", cargo)
     )
-    slow = replace(protocol, command=f"tools/suites/cargo-shard.sh '{PROTOCOL}'")
     return [
-        *([protocol] if level is Level.FAST else shards(6, slow)),
+        *([protocol] if level is Level.FAST else shards(4, simulations("protocol", "slow"))),
         Step(
             "rust",
             f"{CARGO_TEST} --lib --bins --test api --test repo -- --test-threads 4 {ignored}",
@@ -89,15 +89,16 @@ def bindings(level: Level) -> list[Step]:
 
 def across_languages(level: Level) -> list[Step]:
     releases = "" if level is Level.FAST else "build-releases"
+    guards = "facts", "frozen", "node", "programs", "released_tests", "stored"
     faults = "namespaces" if level is Level.FAST else "namespaces nftables"
     conformance = "tests/conformance/test_"
     manual = "tests/manual/test_"
     return [
         python(
             "compat",
-            "tests/compat/test_*.py",
+            " ".join(f"tests/compat/test_{name}.py" for name in guards),
             f"build-hosts build-go build-rust {releases}",
-            "binutils git" + ("" if level is Level.FAST else f" {faults}"),
+            "binutils git",
             "tests/golden/ bindings/ docs/",
         ),
         python("scenario", f"{conformance}scenario.py", "build-hosts"),

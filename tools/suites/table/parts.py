@@ -6,7 +6,7 @@ import enum
 from dataclasses import replace
 from pathlib import Path
 
-from ..counts import closing_line, pytest
+from ..counts import cargo, closing_line, pytest
 from ..step import Step
 
 
@@ -70,6 +70,12 @@ def script(name: str, command: str, after: str = "", tools: str = "", reads: str
 
 def computing(step: Step, holds: str = "") -> Step:
     return replace(step, computes=True, holds=holds)
+
+
+def simulations(name: str, reason: str) -> Step:
+    """The protocol tests with `#[ignore = reason]`. Those of "slow" include the fast tests."""
+    command = f"tools/suites/cargo-shard.sh '{PROTOCOL}' {reason}"
+    return computing(Step(name, command, "build-protocol", "", "tests/protocol/", cargo))
 
 
 def c_suite(name: str, mode: str, after: str) -> Step:

@@ -24,6 +24,7 @@ from .parts import (
     python,
     script,
     shards,
+    simulations,
 )
 
 ROOT = Path(__file__).resolve().parents[3]
@@ -134,9 +135,26 @@ def manual() -> list[Step]:
     ]
 
 
+def compatibility() -> list[Step]:
+    """The slow checks against the releases."""
+
+    def suite(name: str, modules: str, tools: str) -> Step:
+        files = " ".join(f"tests/compat/test_{module}.py" for module in modules.split())
+        after = "build-hosts build-go build-rust build-releases"
+        reads = "tests/compat/test_*.py tests/golden/ bindings/ docs/"
+        return python(name, files, after, f"binutils git {tools}", reads)
+
+    clusters = "coordination jobs lost_hosts messages rollout upgrade"
+    return [
+        *shards(3, suite("compat-clusters", clusters, "namespaces nftables")),
+        suite("compat-guards", "guards", ""),
+        suite("compat-tools", "tools", ""),
+    ]
+
+
 def search() -> Step:
     """The search stores its own position, so it needs no shards. `--fresh` does not reset it."""
-    command = f"tools/simulate.sh search --minutes {SEARCH_MINUTES} --jobs 1"
+    command = f"tools/simulate.sh search --minutes {SEARCH_MINUTES}"
     return computing(script("sim-search", command, "build-search"))
 
 
@@ -196,6 +214,8 @@ def release_checks() -> list[Step]:
             EVERYTHING,
             pytest,
         ),
+        *shards(8, simulations("protocol-large", "large")),
+        python("readme-install", "tests/manual/test_readme_install.py", "build", "", EVERYTHING),
         script("dist-packages", "make dist-test WAYS=packages", "build-dist"),
         *shards(
             8,
