@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use cluster_gossip::config::Config;
 use cluster_gossip::config::settings::Settings;
-use cluster_gossip::model::SealMode;
 use cluster_gossip::model::event::kind;
+use cluster_gossip::model::{NodeState, SealMode};
 use cluster_gossip::store::members::owners::Choice;
 use gossip_sim::checks::shared::{read, write};
 use gossip_sim::run::{MS, SECOND, seeds};
@@ -135,6 +135,29 @@ fn group_does_not_bootstrap_while_one_member_expects_an_answer() {
         world.kill(0);
         let are_synced = |w: &World| is_synced(w, older) && is_synced(w, younger);
         assert!(world.run_until(120 * SECOND, SECOND, are_synced), "seed {seed}");
+    }
+}
+
+/// The older member is the coordinator, so the ban applies to the coordinator or to a voter.
+#[test]
+fn group_with_a_banned_member_bootstraps_after_the_timeout() {
+    for seed in seeds(2) {
+        for (author, banned) in [(1, 0), (0, 1)] {
+            let context = format!("seed {seed}, m{banned} is banned");
+            let mut world = deployment(seed);
+            // The third address stays silent, so the group waits for the timeout.
+            world.dns.set("pods", (0..3).map(address_of).collect());
+            for _ in 0..2 {
+                start_with(&mut world, &["pods:4000"]);
+                world.run(500 * MS);
+            }
+            world.call(author, |engine, now| engine.ban(now, &format!("m{banned}"))).unwrap();
+            world.run(world.base.bootstrap_timeout - 2 * SECOND);
+            assert!(!is_synced(&world, 0) && !is_synced(&world, 1), "{context}");
+            let are_synced = |w: &World| is_synced(w, 0) && is_synced(w, 1);
+            assert!(world.run_until(5 * SECOND, 100 * MS, are_synced), "{context}");
+            assert_eq!(world.nodes[banned].store.state(), NodeState::Banned, "{context}");
+        }
     }
 }
 

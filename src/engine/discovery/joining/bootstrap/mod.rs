@@ -45,12 +45,15 @@ const WORKER_WAIT: Duration = Duration::from_secs(30);
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Whether this node is looking for a cluster, and may bootstrap one. Observers never do.
+/// A banned member searches like any other, because its group cannot bootstrap without its vote.
 pub(super) fn is_searching(cx: &Context) -> bool {
     cx.members.role().joins()
         && match cx.store.state() {
             NodeState::Starting => true,
-            NodeState::Joined => !cx.store.is_synced() && cx.members.synced_peers() == 0,
-            _ => false,
+            NodeState::Joined | NodeState::Banned => {
+                !cx.store.is_synced() && cx.members.synced_peers() == 0
+            }
+            NodeState::Alone | NodeState::Leaving | NodeState::Left | NodeState::Failed => false,
         }
 }
 
