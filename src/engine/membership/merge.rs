@@ -76,7 +76,9 @@ pub(crate) fn merge(
     let has_other_id = has_other_id(cx, &record);
     if source == ClaimSource::Own && has_other_id {
         removal::discard(cx, life);
-    } else if source == ClaimSource::Vouched && (has_other_id || distance == Distance::Above) {
+    } else if source == ClaimSource::Vouched
+        && (has_other_id || distance == Distance::Above || must_confirm_return(cx, &record))
+    {
         // A broken member can vouch too, and the life could never correct what it has made up.
         cx.counters.claims_implausible += 1;
         return MergeOutcome::Deferred;
@@ -122,6 +124,15 @@ fn has_other_id(cx: &Context, record: &Record) -> bool {
         && cx.members.get(record.nonce).is_some_and(|member| {
             member.claim.life.id.as_str() != record.id && is_news(&member.claim)
         })
+}
+
+/// Whether a record raises the generation of a departed instance that this node can challenge.
+/// Vouchers do not count then: the record may be a stranger's, and they confirm only its address.
+fn must_confirm_return(cx: &Context, record: &Record) -> bool {
+    let is_raised = |claim: &Claim| record.generation > claim.life.generation;
+    !cx.members.contains(record.nonce)
+        && cx.members.claim(record.nonce).is_some_and(is_raised)
+        && cx.outbox.routes.reaches(record.address)
 }
 
 /// How the incarnation of a record compares with the known one.
@@ -554,6 +565,17 @@ mod tests {
         let false_record = alive(2 + INCARNATION_STEP_MAX);
         assert_eq!(merge(cx, other, false_record, ClaimSource::Vouched), MergeOutcome::Deferred);
         assert_eq!(merge(cx, other, alive(2), ClaimSource::Vouched), MergeOutcome::Applied);
+    }
+
+    #[test]
+    fn vouchers_cannot_raise_generation_of_reachable_departed_instance() {
+        let (life, other) = (LifeId(2), LifeId(3));
+        let mut engine = engine(Settings::default());
+        engine.merge_for_test(START, other, record(life, 1, MemberStatus::Dead));
+        let cx = &mut engine.cx;
+        let raised = Record { generation: 2, ..record(life, 2, MemberStatus::Alive) };
+        assert_eq!(merge(cx, other, raised.clone(), ClaimSource::Vouched), MergeOutcome::Deferred);
+        assert_eq!(merge(cx, life, raised, ClaimSource::Own), MergeOutcome::Applied);
     }
 
     #[test]

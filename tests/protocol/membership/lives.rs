@@ -11,7 +11,7 @@ use gossip_sim::run::{MS, SECOND, all_hold, at_rest, cluster, converge, must, se
 use gossip_sim::world::{Network, Start, World};
 use rand::Rng;
 
-use crate::helpers::{forgotten, known_record, new_address, settled, tell, until_dead};
+use crate::helpers::{deployment, forgotten, known_record, new_address, settled, tell, until_dead};
 
 const MICROSECOND: Duration = Duration::from_micros(1);
 
@@ -138,6 +138,36 @@ fn member_returns_after_later_life_has_ended() {
         }
         world.heal();
         converge(&mut world, 2, 300 * SECOND);
+    }
+}
+
+/// While m0 is partitioned, another process takes its ID and crashes. m0 then raises its
+/// generation, which it must confirm. It has no seed, so it sends a `JOIN` only if m1 challenges
+/// it.
+#[test]
+fn seedless_member_returns_with_raised_generation() {
+    for moves in [true, false] {
+        for seed in seeds(4) {
+            let mut world = deployment(seed);
+            world.start("m0", &[], |_| ());
+            world.start("m1", &[0], |_| ());
+            converge(&mut world, seed, 20 * SECOND);
+            world.partition(&[0]);
+            world.run(10 * SECOND);
+            let later = world.start("m0", &[1], |_| ());
+            let listed = |w: &World| w.nodes[1].store.members.by_id("m0").map(|m| m.life.nonce);
+            world.run(5 * SECOND);
+            assert_eq!(listed(&world), Some(world.nodes[later].nonce), "seed {seed}");
+            world.kill(later);
+            let is_dead = |w: &World| status(w, 1, "m0") == Some(MemberStatus::Dead);
+            assert!(world.run_until(60 * SECOND, 100 * MS, is_dead), "seed {seed}");
+            if moves {
+                world.move_to(0, new_address(0));
+            }
+            world.heal();
+            converge(&mut world, seed, 300 * SECOND);
+            assert_eq!(listed(&world), Some(world.nodes[0].nonce), "seed {seed}");
+        }
     }
 }
 

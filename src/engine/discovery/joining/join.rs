@@ -161,6 +161,10 @@ impl Joining {
     }
 
     /// Challenges a life to confirm `record`, which `sender` has sent: it answers with a `JOIN`.
+    ///
+    /// A challenge is larger than the record, so it rarely fits the reply budget of a stranger's
+    /// packet. The address of a departed instance is therefore validated first. Its record then
+    /// returns here with a proven `source`.
     pub(crate) fn challenge(
         &mut self,
         cx: &mut Context,
@@ -174,6 +178,10 @@ impl Joining {
             // It cannot answer here. Other members vouch for the record.
             return proofs::add(cx, sender, record, source);
         }
+        let (is_from_member, is_member) = (cx.members.contains(sender), cx.members.contains(life));
+        if !is_from_member && !is_member && !source.is_proven() && !proofs::is_proven(cx, record) {
+            return proofs::add(cx, sender, record, source);
+        }
         if !cx.may_repeat(life, RepeatKey::Challenge) {
             return;
         }
@@ -184,7 +192,7 @@ impl Joining {
         let padding = answer.len() + RECORD_GROWTH;
         let challenge = Challenge { token: cx.address_token(to), generation: 0, padding };
         let frame = Frame::Challenge(challenge);
-        if cx.members.contains(sender) {
+        if is_from_member || !is_member {
             cx.send(to, &frame);
         } else if !cx.answer(to, &frame) {
             return;
