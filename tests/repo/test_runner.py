@@ -114,6 +114,13 @@ def test_each_pytest_module_is_in_a_suite():
     assert modules and modules <= select(modules, [each for each in reads if each != "*"])
 
 
+def test_each_compatibility_module_is_named_in_a_command():
+    """These suites read each other's modules, so the check above would miss a new module."""
+    words = " ".join(suite.command for suite in table.suites(Level.FULL)).split()
+    modules = {path.relative_to(ROOT).as_posix() for path in ROOT.glob("tests/compat/test_*.py")}
+    assert modules and modules <= set(words)
+
+
 @pytest.mark.parametrize("count", [2, 3])
 def test_shards_run_each_test_once(count):
     def collected(**variables):

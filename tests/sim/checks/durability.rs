@@ -95,7 +95,7 @@ fn peers<'a>(world: &'a World, node: &'a SimNode) -> impl Iterator<Item = &'a Si
 /// Checks a node that has just reported synced. All synced members have had `floor` since it
 /// started, so it can lack a version only by bootstrapping. That is wrong if it lists a synced
 /// member, or if a seed is synced and `bootstrap_timeout` has not passed. The exception is a
-/// cluster whose synced members are all banned, because a ban hides their values.
+/// node whose older synced peers are all banned, because a ban hides their values.
 pub fn synced(world: &World, node: usize, floor: &Versions) -> Result<(), String> {
     let node = &world.nodes[node];
     // A node that has banned a value's holder receives the value, but must not show it.

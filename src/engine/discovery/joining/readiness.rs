@@ -42,7 +42,7 @@ const PENDING: u64 = u64::MAX;
 fn is_source(cx: &Context, member: &Member, cutoff: Time) -> bool {
     let is_banned = |member: &Member| cx.store.members.is_banned(member.claim.nonce);
     let is_better = |other: &Member| {
-        other.is_present() && other.claim.stage == JoinStage::Synced && !is_banned(other)
+        other.is_present() && counts_as_synced(cx, other, cutoff) && !is_banned(other)
     };
     counts_as_synced(cx, member, cutoff)
         && !(is_banned(member) && cx.members.others().any(|(_, other)| is_better(other)))

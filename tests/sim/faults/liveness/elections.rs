@@ -106,7 +106,7 @@ fn voter_sets(world: &World, name: &str, survivors: &BTreeSet<usize>) -> Vec<Vec
     let ended = |life| world.nodes[world.oracle.node(life)?].ended;
     let has_vanished = |life: &LifeId| describe_voter(world, *life, survivors) == Voter::Vanished;
     let last_loss = newest.iter().filter(has_vanished).filter_map(ended).max();
-    // A voter chooses its delegate when it begins to leave, which can be long before it exits.
+    // A leaving voter may choose its delegate long before it exits. The checker cannot see it.
     let leave_began = |life| world.nodes[world.oracle.node(life)?].leave_began.or(ended(life));
     let describe = |life: &LifeId| match describe_voter(world, *life, survivors) {
         Voter::Left if leave_began(*life) < last_loss => Voter::LeftBeforeLoss,

@@ -100,7 +100,7 @@ impl Run<'_> {
     pub(super) fn disturb_stream(&mut self, drill: StreamDrill) -> Result<(), String> {
         let [reader, sender] = self.draw_listener_and_sender();
         let mut stream = Stream { drill, sender, reader, sent: 0 };
-        // What the application asks for is not a storm. Retransmissions still count as one.
+        // What the application asks for is not a storm. The drill is the last step of a run.
         self.world.most_between_two += u64::from(drill.rate) * DATAGRAMS_PER_VALUE;
         let before = self.measure(&mut stream)?;
         self.interrupt(&mut stream)?;
