@@ -178,12 +178,14 @@ class Lab(Network):
         except AssertionError as error:
             raise AssertionError(f"{error}: {state()}") from None
         at = time.monotonic()
-        # The events agree. The table of members must agree too.
-        for peer in peers:
-            alive = {member["id"] for member in peer.ask("members") if member["status"] == "alive"}
-            assert alive == ids, (
-                f"{peer.id} has {sorted(alive)} in its table, and was told {peer.view}"
-            )
+
+        def tables_agree():
+            tables = [peer.ask("members") for peer in peers]
+            alive = [{row["id"] for row in rows if row["status"] == "alive"} for rows in tables]
+            return all(each == ids for each in alive) and not state()
+
+        # A new suspicion can reach a table before its event has been read, so this is a wait too.
+        until("the member tables agree with the events", tables_agree, seconds)
         return at
 
     def all_hold(self, status, of, peers, seconds=60):
