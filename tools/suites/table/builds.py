@@ -47,7 +47,6 @@ def builds() -> list[Step]:
         build("build-signalr", "bindings/csharp/build.sh signalr", "build-csharp"),
         build("build-valgrind", "tests/c/run.sh valgrind build", "build", "valgrind"),
         build("build-asan", "tests/c/run.sh asan build", "build"),
-        build("build-fuzz", "tests/fuzz/run.sh build", "", "cargo", f"{CORE} tests/sim/"),
         build(
             "build-releases",
             "build/venv/bin/python tests/compat/checkout.py",
@@ -57,5 +56,7 @@ def builds() -> list[Step]:
         computing(build("build-cli", "make build", "build", reads=CLI), "release"),
         build("build-windows", "tests/platforms/run.sh build", "", "windows", f"{CORE} {CLI}"),
         build("build-bindgen", f"{BINDGEN} --no-run", tools="libclang"),
+        # Late, because it is the longest build and only one suite waits for it.
+        build("build-fuzz", "tests/fuzz/run.sh build", "", "cargo", f"{CORE} tests/sim/"),
         build("build-dist", "make dist", tools="head-commit", reads=EVERYTHING),
     ]
