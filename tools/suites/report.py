@@ -109,7 +109,8 @@ class Report:
         times = f"{result.seconds:.0f} s ({result.processor_seconds:.0f} CPU s)"
         print(f"{step.name}: {verdict} in {times}{': ' if reason else ''}{reason}")
         if is_bad:
-            names = failures(text)[:NAMES_MAX] or [reason or "skipped a test"]
+            summary = f"{counts.failed} failed" if counts.failed else "skipped a test"
+            names = failures(text)[:NAMES_MAX] or [reason or summary]
             self.problems += [f"{step.name}: {name[:200]}" for name in names]
             if result.log:
                 print(f"--- {step.command}\n--- from {result.log}", *excerpt(text), "---", sep="\n")
