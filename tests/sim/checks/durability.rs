@@ -8,6 +8,7 @@
 //! | `permanent bans` | A member that has known a ban that nobody lifts keeps it while it runs. |
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use cluster_gossip::model::keys::journal_slot;
 use cluster_gossip::model::{LifeId, NodeState};
@@ -181,11 +182,26 @@ pub fn flushed(world: &World, node: usize) -> Result<Versions, String> {
     Ok(written)
 }
 
+/// Whether the TTL of `wanted` has ended by the wall clock of `loader`. A file stores that end as
+/// a wall-clock time. So if A saves a value with 3 s left, and restarts with a clock that is 4 s
+/// further ahead, the value has expired.
+fn has_expired_in_file(world: &World, loader: &SimNode, key: &str, wanted: Version) -> bool {
+    let has_expired = |saver: &SimNode| {
+        let lead = Duration::from_millis(saver.back_ms.saturating_sub(loader.back_ms));
+        let saved = saver.store.shared_version(key).filter(|entry| version(entry) == wanted);
+        saver.settings.saves_shared() && saved.is_some_and(|it| !it.is_visible(world.now + lead))
+    };
+    loader.settings.saves_shared() && world.nodes.iter().any(has_expired)
+}
+
 /// Checks after an operation that each of the `promised` versions is at some running member.
 pub fn survived(world: &World, promised: &Versions, operation: &str) -> Result<(), String> {
     let members = world.members();
     let lost = promised.iter().find(|(key, wanted)| {
-        !members.iter().any(|n| has_reached(world, &world.nodes[*n], key, **wanted))
+        !members.iter().map(|n| &world.nodes[*n]).any(|node| {
+            has_reached(world, node, key, **wanted)
+                || has_expired_in_file(world, node, key, **wanted)
+        })
     });
     lost.map_or(Ok(()), |(key, _)| {
         Err(format!("operations: {operation} has lost {key:?} (at {:.3} s)", world.seconds()))
@@ -280,7 +296,7 @@ mod tests {
     use super::*;
     use crate::checks::shared::write;
     use crate::run::{SECOND, at_rest};
-    use crate::world::Network;
+    use crate::world::{Disk, Network, Start};
 
     fn cluster_with_value() -> World {
         let mut world = at_rest(0, Network::default(), 2);
@@ -328,6 +344,25 @@ mod tests {
         world.kill(1);
         world.start("next", &[], |_| ());
         assert!(survived(&world, &promised, "Rollout").unwrap_err().starts_with("operations"));
+    }
+
+    #[test]
+    fn only_a_ttl_that_the_clock_has_passed_excuses_a_missing_value() {
+        let survives = |ttl: Option<u32>, has_file_content: bool| {
+            let mut world = World::new(0, Network::default());
+            let start = |back_ms| Start { id: "a".into(), back_ms, ..Start::default() };
+            let old = world.spawn_from_disk(start(4000), Disk::new(), |_| ());
+            world.run(SECOND);
+            write(&mut world, old, "k", Some((b"v", ttl.map(|ttl| ttl * SECOND)))).unwrap();
+            let promised = saved_versions(&world);
+            world.kill(old);
+            let disk = if has_file_content { world.disk(old) } else { Disk::new() };
+            world.spawn_from_disk(start(0), disk, |_| ());
+            survived(&world, &promised, "FullRestart").is_ok()
+        };
+        assert!(survives(Some(3), true));
+        assert!(!survives(Some(5), false));
+        assert!(!survives(None, false));
     }
 
     #[test]
