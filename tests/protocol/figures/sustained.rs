@@ -7,7 +7,7 @@ use cluster_gossip::store::SetRequest;
 use cluster_gossip::time::Time;
 use gossip_sim::figures;
 use gossip_sim::run::{MS, SECOND, cluster, converge};
-use gossip_sim::world::{Latency, Network, Uplink, World};
+use gossip_sim::world::{Latency, Network, Regions, Uplink, World};
 use rand::Rng;
 
 use crate::helpers::noise;
@@ -143,6 +143,28 @@ fn steady_writer_is_fast_again_after_a_burst() {
             figures.below(&name("p50"), outcome.p50, limit);
             figures.below(&name("amplification"), outcome.amplification, 1.35);
         }
+    });
+}
+
+/// The writer's only neighbor misses a burst, so four other zones take all upload slots. Their
+/// acknowledgements must not count as late, or the write backlog would never end.
+#[test]
+#[ignore = "slow"]
+fn steady_writer_across_zones_is_fast_again_after_a_burst() {
+    figures::check(3, |seed, figures| {
+        let mut world = World::new(seed, Network::default());
+        world.regions = Regions::parse("30,30,30,30,30,30,30,30,30,30").unwrap();
+        (world.events, world.most_datagrams, world.most_between_two) = (0, 50_000, 50_000);
+        cluster(&mut world, 6);
+        converge(&mut world, seed, 60 * SECOND);
+        world.run(10 * SECOND);
+        let load = Load { writers: 1, size: 1000, rate: 900 };
+        let before = load.run(&mut world, SECOND).p50;
+        world.pause(5, 400 * MS);
+        burst(&mut world);
+        load.run(&mut world, 4 * SECOND);
+        let after = load.run(&mut world, SECOND).p50;
+        figures.below("growth of p50", after.div_duration_f64(before), 1.5);
     });
 }
 
