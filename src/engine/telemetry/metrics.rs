@@ -226,8 +226,8 @@ counters! {
         claims_told = "told": "Rumors of claims about members sent or forwarded",
         claims_doubted = "doubted": "Claims ignored or verified first: old, or from an accuser \
             that was suspect itself",
-        claims_implausible = "implausible": "Claims dropped because of an impossible incarnation \
-                                             number",
+        claims_implausible = "implausible": "Claims dropped until their member confirms them, \
+                                             or because of an impossible incarnation number",
     }
     family Family::new("wrong_numbers", "result", "Invalid sequence numbers") => {
         numbers_implausible = "implausible": "Sequence numbers dropped: their owner cannot have \
