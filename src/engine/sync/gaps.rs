@@ -122,13 +122,14 @@ impl Gaps {
             .get(peer)
             .and_then(|p| p.peer.recent().committed.watermark(owner))
             .unwrap_or(0);
-        // Under load each comparison finds differences, so the next one can request what is left.
-        let is_loaded = cx.pace.expects_batches(cx.now);
-        if is_loaded && theirs > member.log.held().watermark {
-            // The peer of an earlier request may be gone, or lack the entries too.
+        if theirs > member.log.held().watermark {
+            // This replaces the retries of an earlier request. Its peer may be gone or lack the
+            // entries too, and after an outage its backoff can last half a minute.
             self.queue.retain(|gap| gap.owner != owner || gap.tries == 0);
             cx.timers.set(Timer::Gap, self.next_timeout());
         }
+        // Under load each comparison finds differences, so the next one can request what is left.
+        let is_loaded = cx.pace.expects_batches(cx.now);
         let is_full = self.queue.len() >= GAPS_MAX || is_loaded && self.contains(cx, owner);
         if theirs <= member.log.held().watermark || is_full {
             return is_loaded;
@@ -269,6 +270,18 @@ mod tests {
             let planned: Vec<_> = gaps.queue.iter().map(|gap| (gap.peer, gap.below)).collect();
             assert_eq!(planned, [(OTHER, NEWS.to)], "beside {count} announcements");
         }
+    }
+
+    #[test]
+    fn comparison_does_not_wait_for_the_backoff_of_an_earlier_request() {
+        let (mut engine, mut gaps) = (announced().0, Gaps::default());
+        let cx = &mut engine.cx;
+        let retry = Gap::new(START + Duration::from_secs(30), PEER, OWNER, 3);
+        gaps.add(cx, Gap { tries: TRIES_MAX - 1, ..retry });
+        let held = Held { watermark: 7, above: Vec::new() };
+        cx.members.get_mut(PEER).expect("a member").peer.recent_mut().commit(START, OWNER, &held);
+        assert!(gaps.defer(cx, PEER, OWNER));
+        assert_eq!(gaps.next_timeout(), START + MISSING_REQUEST_DELAY);
     }
 
     #[test]
