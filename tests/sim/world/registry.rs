@@ -84,7 +84,10 @@ impl World {
             let known = self.nodes[asker].store.members.get(node.nonce);
             if known.is_some_and(|member| listed.contains(&member.address)) {
                 witnessed.insert(number);
-                witnessed.extend(self.registry.witnessed.get(&number).into_iter().flatten());
+                // An ended process stays listed, but tells nothing to those that start later.
+                if node.ended.is_none_or(|end| end > self.nodes[asker].started) {
+                    witnessed.extend(self.registry.witnessed.get(&number).into_iter().flatten());
+                }
             }
         }
         self.registry.witnessed.insert(asker, witnessed);
