@@ -72,6 +72,8 @@ impl Memory {
 pub(super) struct Receiver {
     /// The offset of the first missing byte.
     next: u64,
+    /// The true value of `next` after [`Receiver::abandon`], until the sender restarts the lane.
+    abandoned_at: Option<u64>,
     /// The sender has sent at least the bytes below this offset.
     announced: u64,
     /// Where the stream ends, if the sender's departure has stated it; 0 after its gap.
@@ -109,7 +111,7 @@ impl Receiver {
                 delivery.gap("");
             }
             self.skip_to(frame.base, memory);
-            self.serial = 0;
+            (self.serial, self.abandoned_at) = (0, None);
         }
         (self.serial, self.heard) = (self.serial.max(frame.serial), now);
         self.announced = self.announced.max(frame.offset + frame.bytes.len() as u64);
@@ -283,7 +285,8 @@ impl Receiver {
 
     /// Stops waiting for a sender that has departed. Returns whether messages are missing.
     pub(super) fn give_up(&mut self, memory: &mut Memory) -> bool {
-        let lacks_tail = self.end.as_mut().is_some_and(|end| self.next < std::mem::take(end));
+        let received = self.abandoned_at.unwrap_or(self.next);
+        let lacks_tail = self.end.as_mut().is_some_and(|end| received < std::mem::take(end));
         let is_incomplete = self.is_incomplete();
         if is_incomplete {
             self.abandon(memory);
@@ -294,6 +297,7 @@ impl Receiver {
     /// Discards incomplete messages. The next acknowledgement is beyond anything that the sender
     /// can have sent, which makes it restart the lane with a gap.
     fn abandon(&mut self, memory: &mut Memory) {
+        self.abandoned_at = self.abandoned_at.or(Some(self.next));
         self.skip_to(self.next + Messages::WINDOW + 1, memory);
     }
 
@@ -313,5 +317,23 @@ impl Receiver {
         }
         let is_full = self.is_waiting();
         Some(MessagesAck { is_full, serial: self.serial, next: self.next, ranges })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::engine::testing::START;
+
+    /// A gives up on B's incomplete message during an outage. B queues more for A, and leaves.
+    #[test]
+    fn departure_after_an_abandoned_message_causes_another_gap() {
+        let (mut receiver, mut memory) = (Receiver::default(), Memory::default());
+        receiver.announced = 100;
+        assert!(receiver.give_up(&mut memory));
+        assert!(!receiver.give_up(&mut memory));
+        receiver.expect_end(START, 500);
+        assert!(receiver.give_up(&mut memory));
+        assert!(!receiver.give_up(&mut memory));
     }
 }
