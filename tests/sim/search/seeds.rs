@@ -5,8 +5,9 @@ use std::{fs, io};
 
 use xxhash_rust::xxh3::{Xxh3, xxh3_64, xxh3_64_with_seed};
 
-/// The directories whose Rust files decide what a seed does.
-const SOURCES: [&str; 2] = ["src", "tests/sim"];
+/// The directory whose Rust files choose the seeds. The simulator's own files do not, so that a
+/// corrected checker runs on the seeds that have failed.
+const SOURCES: &str = "src";
 
 /// The parts of the library that the simulator does not run.
 const NOT_SIMULATED: [&str; 2] = ["src/ffi", "src/runtime"];
@@ -17,7 +18,7 @@ const FIRST_SEED_LIMIT: u64 = 1_000_000_000_000;
 /// Hashes the salt, and the names and contents of the simulated sources in the repository `root`.
 pub fn hash_sources(root: &Path, salt: &str) -> io::Result<u64> {
     let mut files = Vec::new();
-    SOURCES.iter().try_for_each(|directory| list(root, Path::new(directory), &mut files))?;
+    list(root, Path::new(SOURCES), &mut files)?;
     files.sort();
     let mut hasher = Xxh3::new();
     let mut add = |bytes: &[u8]| {

@@ -194,7 +194,7 @@ fn seeds_depend_on_the_simulated_sources_and_the_salt_only() {
         ("docs/api.rs", false),
         ("src/engine/mod.rs", true),
         ("src/store/new.rs", true),
-        ("tests/sim/lib.rs", true),
+        ("tests/sim/lib.rs", false),
     ] {
         scratch.write(file, "edited");
         let before = std::mem::replace(&mut last, hash(&scratch.0, ""));
