@@ -4,7 +4,7 @@
 .PHONY: help demo setup test test-all test-release test-dotnet build library check generate bench \
 	lint deny fuzz fmt install clean \
 	docs dist dist-test test-native test-windows test-kubernetes \
-	bench-apart bench-costs bench-discovery bench-incidents bench-jobs bench-servers plots \
+	bench-apart bench-costs bench-discovery bench-grid bench-incidents bench-jobs bench-servers plots \
 	sim-large soak sim-search sim-coverage mutants model-check
 
 # The bindings, tests and examples look for the library in target/release.
@@ -111,6 +111,7 @@ bench: ## Sets the machine up, builds, and runs the benchmarks; their figures ar
 	@mkdir -p build/bench
 ifndef BENCH
 	@$(MAKE) --no-print-directory bench-servers
+	@$(MAKE) --no-print-directory bench-grid
 endif
 	benches/run.py $(BENCH)
 ifndef BENCH
@@ -136,9 +137,12 @@ bench-servers: ## Compares with Redis and NATS, with one process for each member
 	$(if $(ROWS)$(OPTIONS),,benches/servers/channel_layers.py)
 	$(if $(ROWS)$(OPTIONS),,benches/servers/ordered_channels.py)
 	$(if $(ROWS)$(OPTIONS),,benches/servers/socketio_adapters.py)
-	$(if $(ROWS)$(OPTIONS),,benches/servers/network.py)
-	$(if $(ROWS)$(OPTIONS),,benches/servers/loads.py)
 	$(if $(ROWS)$(OPTIONS),,benches/servers/messages.py)
+
+bench-grid: ## Sweeps write loads, networks and pauses beside Redis and NATS (LOADS="pause 5,5,1000,3000": only these; OPTIONS=--help).
+	@tools/setup.sh bench
+	@$(MAKE) --no-print-directory library
+	benches/servers/grid.py $(OPTIONS) $(LOADS)
 
 bench-incidents: ## Puts Redis, NATS, etcd and this library through outages, pauses and restarts (ROWS=outage-3: only these; OPTIONS=--help).
 	@tools/setup.sh bench

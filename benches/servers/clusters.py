@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 import json
+import secrets
 import shutil
 import signal
 import socket
+import subprocess
 import sys
 import tempfile
 import time
@@ -21,6 +23,7 @@ from lab import LOOPBACK, LabError, Namespace, Process, Route, isolate
 
 # Seconds without an answer or progress, after which a run fails. Enough for a busy machine.
 PATIENCE_S = 60.0
+TLS_CERTIFICATE, TLS_KEY = "certificate.pem", "key.pem"
 
 
 class Failure(LabError):
@@ -68,11 +71,29 @@ def server_program(name: str) -> str:
     return found
 
 
+def create_certificate(scratch: Path, address: str) -> Path:
+    """Creates a self-signed certificate, which makes the server in `scratch` require TLS."""
+    options = "-x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=bench"
+    files = ["-keyout", str(scratch / TLS_KEY), "-out", str(scratch / TLS_CERTIFICATE)]
+    # The package of Redis includes this program.
+    program = Path(server_program("redis")).with_name("openssl")
+    command = [str(program), "req", *options.split(), "-addext", f"subjectAltName=IP:{address}"]
+    done = subprocess.run([*command, *files], capture_output=True, text=True, check=False)
+    if done.returncode:
+        raise Failure(f"openssl cannot create a certificate: {done.stderr}")
+    return scratch / TLS_CERTIFICATE
+
+
 def server_command(name: str, host: str, port: int, scratch: Path) -> list[str]:
     """Neither server writes values to a disk, or drops a reader that is behind in a burst."""
+    certificate, key = str(scratch / TLS_CERTIFICATE), str(scratch / TLS_KEY)
+    has_tls = Path(certificate).exists()
     if name == "redis":
-        options = ["--bind", host, "--port", str(port), "--save", "", "--dir", str(scratch)]
-        options += ["--protected-mode", "no"]
+        options = ["--bind", host, "--save", "", "--dir", str(scratch), "--protected-mode", "no"]
+        options += ["--port", "0" if has_tls else str(port)]
+        if has_tls:
+            options += ["--tls-port", str(port), "--tls-auth-clients", "no"]
+            options += ["--tls-cert-file", certificate, "--tls-key-file", key]
         return [server_program(name), *options, "--client-output-buffer-limit", "pubsub 0 0 0"]
     settings = {
         "listen": f"{host}:{port}",
@@ -80,6 +101,7 @@ def server_command(name: str, host: str, port: int, scratch: Path) -> list[str]:
         "max_payload": 32 << 20,
         "max_pending": 1 << 30,
         "write_deadline": "60s",
+        **({"tls": {"cert_file": certificate, "key_file": key}} if has_tls else {}),
     }
     (scratch / "nats.conf").write_text(json.dumps(settings, indent=1), encoding="utf-8")
     return [server_program(name), "--config", str(scratch / "nats.conf")]
@@ -111,13 +133,19 @@ def check_library(member: Member, library: Path) -> None:
 
 
 @contextmanager
-def running(system: System, count: int, size: int, route: Route = LOOPBACK) -> Iterator[Cluster]:
+def running(
+    system: System, count: int, size: int, route: Route = LOOPBACK, encrypted: bool = False
+) -> Iterator[Cluster]:
     """A writer and `count - 1` readers that listen to it, for values of `size` bytes."""
     with ExitStack() as stack:
         scratch = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="bench-")))
         variables = environment(system, scratch)
         variables.update(BENCH_BIND=route.bind, BENCH_ADVERTISE=route.advertise)
         pids, contact = [], ""
+        if encrypted and system.library:
+            variables["BENCH_SECRET"] = secrets.token_hex(32)
+        elif encrypted:
+            variables["BENCH_CERTIFICATE"] = str(create_certificate(scratch, route.advertise))
         if system.way in ("redis", "nats"):
             pid, contact = start_server(system.way, route, scratch, stack)
             pids.append(pid)

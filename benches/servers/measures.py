@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+import math
 import statistics
 import time
 from bisect import bisect_left
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from functools import partial
@@ -55,6 +56,10 @@ class Usage:
         pairs = [(now, self.start.get(thread, (0, 0))) for thread, now in self.threads().items()]
         running_ns, turns = (sum(now[i] - start[i] for now, start in pairs) for i in (0, 1))
         return running_ns, turns
+
+
+def percentile(samples: Sequence[float], percent: int) -> float:
+    return sorted(samples)[math.ceil(len(samples) * percent / 100) - 1]
 
 
 def arrival_times(reader: Member, numbers: range, conflates: bool) -> list[int]:

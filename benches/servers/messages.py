@@ -14,19 +14,25 @@ from typing import NamedTuple
 import systems
 from clusters import Cluster, Member, exit_on_failure, private_network, running
 from lab import delayed_link
-from measures import Load, arrival_times, burst
-from network import WARM_UP_VALUES, Result
+from measures import Load, Usage, arrival_times, burst, percentile
 from rows import rounded
 from run import at_least
 
+# Enough to open connections, finish TCP's slow start, and outlast the traffic of joining.
+WARM_UP_VALUES = 30
 PAUSED = 4
 GAP_MS = 5
 
 
 def request(cluster: Cluster, load: Load) -> dict[str, float]:
     cluster.writer.call("requests", WARM_UP_VALUES)
-    times = Result([ns / 1e6 for ns in cluster.writer.call("requests", load.values)])
-    return {"p50 (ms)": times.p50, "p99 (ms)": times.p99}
+    usage = Usage(cluster.pids)
+    times = [ns / 1e6 for ns in cluster.writer.call("requests", load.values)]
+    return {
+        "p50 (ms)": statistics.median(times),
+        "p99 (ms)": percentile(times, 99),
+        "CPU time (µs)": usage.since_start()[0] / 1e3 / load.values,
+    }
 
 
 def stream(cluster: Cluster, load: Load) -> dict[str, float]:
@@ -37,7 +43,8 @@ def delivery_p99(writer: Member, readers: list[Member], numbers: range) -> float
     seconds = len(numbers) * GAP_MS / 1000
     sent = writer.call("send", numbers.start, len(numbers), GAP_MS * 1000, seconds=seconds)
     arrived = [arrival_times(reader, numbers, conflates=False) for reader in readers]
-    return Result([(end - start) / 1e6 for times in arrived for start, end in zip(sent, times)]).p99
+    delays = [(end - start) / 1e6 for times in arrived for start, end in zip(sent, times)]
+    return percentile(delays, 99)
 
 
 def paused(cluster: Cluster, load: Load) -> dict[str, float]:
@@ -65,6 +72,7 @@ class Case(NamedTuple):
 
 CASES = {
     "request": Case("Request at 1 ms RTT", request, 1, 1),
+    "loopback": Case("Request on loopback", request, 1),
     "stream": Case("Stream to 4 readers", stream, 4),
     "paused": Case("20 receivers", paused, 20),
 }

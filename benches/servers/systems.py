@@ -56,10 +56,15 @@ class System:
 PEERS = (System("Redis", "redis"), System("NATS", "nats"), System("bare", "bare"))
 
 
+def library_in(folder: Path) -> Path:
+    """A cargo build has the library's plain name, and a built release only its SONAME."""
+    return folder / LIBRARY if (folder / LIBRARY).exists() else folder / f"{LIBRARY}.1"
+
+
 def ours(folders: list[Path]) -> list[System]:
     """One system for each build of the library."""
     names = ["ours"] if len(folders) == 1 else [str(folder) for folder in folders]
-    files = [(folder / LIBRARY).resolve() for folder in folders]
+    files = [library_in(folder).resolve() for folder in folders]
     return [System(name, WAYS["Go"][0], "Go", file) for name, file in zip(names, files)]
 
 

@@ -18,8 +18,9 @@ ROOT = Path(__file__).resolve().parents[2]
 BENCH = ROOT / "benches" / "servers"
 sys.path.append(str(BENCH))
 
-import loads
+import cells
 import measures
+import steady
 from clusters import Cluster, Failure
 from systems import PEERS
 
@@ -81,23 +82,12 @@ def test_two_libraries_get_a_column_each(tmp_path):
     assert {name: len(rounds) for name, rounds in row["rounds"].items()} == dict.fromkeys(names, 2)
 
 
-def test_delayed_network_costs_each_system_its_hops():
-    command = [sys.executable, BENCH / "network.py", "20,3,4000,1", "--values=5", "--gap=5"]
-    done = subprocess.run(command, capture_output=True, text=True, check=False)
-    assert done.returncode == 0, done.stderr
-    rows = [line.split(" | ") for line in done.stdout.splitlines()[2:]]
-    medians = {row[4]: float(row[5].replace(",", "")) for row in rows}
-    assert list(medians) == STORES
-    # Lower bounds hold on any machine, and show that no system bypasses the delay.
-    assert medians["ours"] >= 10 and min(medians["Redis"], medians["NATS"]) >= 20
-
-
 def test_messages_are_compared_with_nats():
     command = [sys.executable, BENCH / "messages.py", "--values=5", "--burst=2500", "--rounds=1"]
     done = subprocess.run(command, capture_output=True, text=True, check=False)
     assert done.returncode == 0, done.stderr
     rows = [line.replace(",", "").split(" | ") for line in done.stdout.splitlines()[2:]]
-    assert len(rows) == 6
+    assert len(rows) == 10
     # A request crosses the delayed link twice, or four times through a server.
     assert float(rows[0][1]) >= 1 and float(rows[0][2]) >= 2
 
@@ -171,18 +161,57 @@ def test_skipped_value_counts_only_if_a_later_one_replaces_it(monkeypatch):
         measures.arrival_times(Fake(0, 1), range(3), conflates=True)
 
 
-def test_loads_report_latency_and_cpu_time_for_each_system():
-    command = [sys.executable, BENCH / "loads.py", "3,2,100,50", "--seconds", "1"]
+def grid(*arguments: str) -> dict[str, list[str]]:
+    """The columns from p50 on, by system."""
+    command = [sys.executable, BENCH / "grid.py", "--seconds", "1", *arguments]
     done = subprocess.run(command, capture_output=True, text=True, check=False)
     assert done.returncode == 0, done.stderr
-    rows = [line.strip("| ").split(" | ") for line in done.stdout.splitlines()[2:]]
-    assert [row[1] for row in rows] == STORES
-    assert all(float(cell.replace(",", "")) > 0 for row in rows for cell in row[2:])
+    rows = [line.replace(",", "").split("|")[2:-1] for line in done.stdout.splitlines()[2:]]
+    return {name.strip(): columns for name, *columns in rows}
 
 
-def test_load_accepts_a_missing_value_only_if_its_key_was_overwritten(monkeypatch):
-    monkeypatch.setattr(loads, "PATIENCE_S", 0.01)
-    monkeypatch.setattr(loads, "KEYS", 2)
-    assert loads.receive(Fake(1, 2), [range(3)]) == {0: 102, 1: 101, 2: 102}
-    with pytest.raises(Failure, match="missing the latest value of 1 keys"):
-        loads.receive(Fake(0, 2), [range(3)])
+def test_grid_with_delay_and_encryption_costs_each_system_its_hops():
+    rows = grid("3,2,4000,100,rtt=20,loss=1,encrypted=1")
+    assert list(rows) == STORES
+    assert all(float(column) > 0 for columns in rows.values() for column in columns[:5])
+    # Lower bounds hold on any machine, and show that no system bypasses the delay.
+    p50 = {name: float(columns[0]) for name, columns in rows.items()}
+    assert p50["ours"] >= 10 and min(p50["Redis"], p50["NATS"]) >= 20
+
+
+def test_grid_flags_a_server_that_does_not_accept_the_load():
+    # The writer offers 2.4 Mbit/s, and its reader needs the same again.
+    rows = grid("2,1,1000,300,mbit=2", "--server=Redis")
+    assert "not accepted" in rows["Redis"][-1] and float(rows["Redis"][0]) > 250
+
+
+def test_grid_reports_the_catch_up_of_a_paused_reader():
+    assert "catch-up" in grid("3,2,100,100,pause=200", "--server=none")["ours"][-1]
+
+
+def test_catch_up_ends_with_the_last_late_delivery():
+    times = [(0, 900), (850, 1010), (1000, 1060), (1100, 1140)]
+    writes = [steady.Write(due * steady.MS, [0, at * steady.MS]) for due, at in times]
+    assert steady.catch_up_ms(writes, 1000 * steady.MS, rtt_ms=0) == 60
+    assert steady.catch_up_ms(writes, 1000 * steady.MS, rtt_ms=20) == 10
+
+
+def test_only_a_rising_latency_is_a_growing_backlog():
+    assert steady.is_growing([n * 10 * steady.MS for n in range(30)])
+    assert not steady.is_growing([500 * steady.MS] * 30)
+
+
+@pytest.mark.parametrize(
+    "text", ["5,5", "1,1,8,1", "3,4,8,9", "3,3,8,9,pause=1", "3,1,8,9,rtt=nan", "3,1,8,9,speed=1"]
+)
+def test_wrong_load_is_named(text):
+    with pytest.raises(ValueError, match=text):
+        cells.select([text])
+
+
+def test_every_load_of_the_grid_is_valid():
+    assert cells.select([])["5,4,1000,3000,pause=1000"] == cells.Cell(5, 4, 1000, 3000, pause=1000)
+
+
+def test_member_times_writes_from_when_they_were_due():
+    subprocess.run([ROOT / "bindings/go/repo-go", "test", "-C", BENCH / "go", "."], check=True)

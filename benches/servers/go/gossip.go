@@ -32,6 +32,9 @@ func openGossip(id, seed string, byChannel bool) *gossip {
 		"seeds":     seed,
 		"seal":      "off",
 	}
+	if secret := os.Getenv("BENCH_SECRET"); secret != "" {
+		config["secret"], config["seal"] = secret, "require"
+	}
 	return &gossip{node: must(clustergossip.Open(config)), byChannel: byChannel}
 }
 

@@ -5,6 +5,8 @@ package main
 
 import (
 	"bufio"
+	"crypto/tls"
+	"crypto/x509"
 	"encoding/binary"
 	"fmt"
 	"log"
@@ -67,6 +69,8 @@ type member struct {
 	mutex  sync.Mutex
 	// Number and time of each value that has arrived.
 	arrivals []int64
+	// Once there is a plan, it records the arrivals instead.
+	plan *plan
 }
 
 // value is random behind its number, so that compression gains nothing.
@@ -84,7 +88,12 @@ func (m *member) handle(value []byte) {
 	}
 	m.mutex.Lock()
 	defer m.mutex.Unlock()
-	m.arrivals = append(m.arrivals, int64(binary.LittleEndian.Uint64(value)), arrival)
+	number := int64(binary.LittleEndian.Uint64(value))
+	if m.plan != nil {
+		m.plan.arrive(int(number), arrival)
+	} else {
+		m.arrivals = append(m.arrivals, number, arrival)
+	}
 }
 
 func (m *member) write(first, count int, gap time.Duration) (times []int64) {
@@ -131,8 +140,20 @@ func (m *member) answer(command string, arguments []string) []int64 {
 		m.system.listen(m.handle)
 	case "write":
 		return m.write(number(0), number(1), time.Duration(number(2))*time.Microsecond)
+	case "plan":
+		m.mutex.Lock()
+		defer m.mutex.Unlock()
+		m.plan = newPlan(number(0), number(1), number(2), number(3), number(4))
 	case "steady":
-		return m.steady(number(0), number(1), time.Duration(number(2)))
+		return []int64{m.steady(int64(number(0)), int64(number(1)))}
+	case "missing":
+		m.mutex.Lock()
+		defer m.mutex.Unlock()
+		return []int64{int64(m.plan.missing)}
+	case "times":
+		m.mutex.Lock()
+		defer m.mutex.Unlock()
+		return m.plan.sample(number(0), number(1))
 	case "keys", "appends":
 		return []int64{m.burst(command == "appends", number(0))}
 	case "serve":
@@ -159,6 +180,17 @@ func (m *member) answer(command string, arguments []string) []int64 {
 		log.Fatalf("there is no command %q", command)
 	}
 	return nil
+}
+
+// clientTLS trusts the server's certificate in the file BENCH_CERTIFICATE. It is nil without one.
+func clientTLS() *tls.Config {
+	file := os.Getenv("BENCH_CERTIFICATE")
+	if file == "" {
+		return nil
+	}
+	roots := x509.NewCertPool()
+	roots.AppendCertsFromPEM(must(os.ReadFile(file)))
+	return &tls.Config{RootCAs: roots}
 }
 
 func open(way, id, address string) system {

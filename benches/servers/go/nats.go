@@ -20,7 +20,11 @@ type natsClient struct {
 
 func openNATS(server string, createsBucket bool) *natsClient {
 	ctx := context.Background()
-	n := &natsClient{connection: must(nats.Connect(server, nats.Timeout(time.Minute)))}
+	options := []nats.Option{nats.Timeout(time.Minute)}
+	if config := clientTLS(); config != nil {
+		options = append(options, nats.Secure(config))
+	}
+	n := &natsClient{connection: must(nats.Connect(server, options...))}
 	fail := func(_ jetstream.JetStream, _ *nats.Msg, err error) { log.Fatal(err) }
 	n.jetStream = must(jetstream.New(n.connection,
 		jetstream.WithDefaultTimeout(time.Minute), jetstream.WithPublishAsyncErrHandler(fail)))

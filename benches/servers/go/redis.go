@@ -20,6 +20,7 @@ func openRedis(server string) *redisClient {
 	// With protocol 3, this client loses a few messages of a burst. A repeated pipeline would
 	// deliver its values twice.
 	options := redis.Options{Addr: server, Protocol: 2, MaxRetries: -1, ReadTimeout: time.Minute}
+	options.TLSConfig = clientTLS()
 	client := redis.NewClient(&options)
 	check(client.Ping(context.Background()).Err())
 	return &redisClient{client, client.Pipeline()}
