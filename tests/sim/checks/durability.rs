@@ -189,7 +189,8 @@ fn has_expired_in_file(world: &World, loader: &SimNode, key: &str, wanted: Versi
     let has_expired = |saver: &SimNode| {
         let lead = Duration::from_millis(saver.back_ms.saturating_sub(loader.back_ms));
         let saved = saver.store.shared_version(key).filter(|entry| version(entry) == wanted);
-        saver.settings.saves_shared() && saved.is_some_and(|it| !it.is_visible(world.now + lead))
+        let ends_early = |it: Entry| it.is_visible(world.now) && !it.is_visible(world.now + lead);
+        saver.settings.saves_shared() && saved.is_some_and(ends_early)
     };
     loader.settings.saves_shared() && world.nodes.iter().any(has_expired)
 }
@@ -363,6 +364,21 @@ mod tests {
         assert!(survives(Some(3), true));
         assert!(!survives(Some(5), false));
         assert!(!survives(None, false));
+    }
+
+    #[test]
+    fn deleted_value_that_returns_from_a_file_is_found() {
+        let mut world = World::new(0, Network::default());
+        let start = || Start { id: "a".into(), ..Start::default() };
+        let old = world.spawn_from_disk(start(), Disk::new(), |_| ());
+        world.run(SECOND);
+        write(&mut world, old, "k", Some((b"v", None))).unwrap();
+        let outdated = world.disk(old);
+        write(&mut world, old, "k", None).unwrap();
+        let promised = saved_versions(&world);
+        world.kill(old);
+        world.spawn_from_disk(start(), outdated, |_| ());
+        assert!(survived(&world, &promised, "FullRestart").is_err());
     }
 
     #[test]
