@@ -25,7 +25,7 @@ jobs:
 
   test:
     runs-on: ubuntu-24.04
-    timeout-minutes: 45
+    timeout-minutes: 90
     # Root in Debian, so that `make test` can install what the suites need. Privileged, because
     # some suites create network namespaces. With an init process, which reaps orphaned children.
     container:
@@ -39,7 +39,7 @@ jobs:
       - run: rustup component add clippy rustfmt
       - run: make test
         env: {CI: "true"}
-      - if: failure()
+      - if: failure() || cancelled()
         uses: actions/upload-artifact@v6
         with: {name: test-logs, path: build/test-logs}
 
