@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # Tests that `make install` installs usable shared and static libraries, also below DESTDIR.
-# `tests/c/run.sh plain` tests programs that use an installed library through pkg-config and CMake.
 set -uo pipefail
 cd "$(dirname "$0")/../.." || exit
 unset LD_LIBRARY_PATH CLUSTER_GOSSIP_LIBRARY
