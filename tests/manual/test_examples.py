@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import re
+import shlex
 import signal
 import socket
 from pathlib import Path
@@ -13,7 +14,7 @@ from replicas import Service, build
 from support.checkout import ROOT
 from support.waiting import LIMIT_SECONDS, until, until_equal
 
-from tools.docs.examples import LANGUAGES, sources
+from tools.docs.examples import LANGUAGES, PARTIAL, sources
 
 # support.checkout puts the binding on the path.
 # isort: split
@@ -165,3 +166,22 @@ PROGRAMS.append(pytest.param("cron", ROOT / "examples/cron/with_asyncio.py", id=
 def test_example_passes_its_scenario(name: str, source: Path, tmp_path: Path) -> None:
     with contextlib.ExitStack() as stack:
         SCENARIOS[name](Service(stack, tmp_path, build(source, tmp_path)))
+
+
+def test_heartbeat_programs_form_one_cluster(tmp_path: Path) -> None:
+    actors = {"python": ("user", "12"), "go": ("order", "7"), "csharp": ("cart", "3")}
+    with contextlib.ExitStack() as stack:
+        service = Service(stack, tmp_path, "")
+        for language in PARTIAL["heartbeat"]:
+            service.command = shlex.split(build(sources("heartbeat", language)[0], tmp_path))
+            service.start(language, *actors[language])
+        for language in actors:
+            service.prints(language, "(csharp, cart, 3) (go, order, 7) (python, user, 12)\n")
+        service.terminate("go", signal.SIGINT)
+        service.terminate("csharp", signal.SIGINT)
+
+        def last_line() -> list[str]:
+            return service.read("python.out").splitlines()[-1:]
+
+        until_equal("Python's last line", last_line, ["(python, user, 12)"])
+        service.terminate("python", signal.SIGINT)

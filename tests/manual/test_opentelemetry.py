@@ -22,7 +22,7 @@ from replicas import Service, build
 from support.checkout import ROOT
 from support.waiting import until, until_equal
 
-from tools.docs.examples import OPENTELEMETRY, sources
+from tools.docs.examples import PARTIAL, sources
 
 # support.checkout puts the binding on the path.
 # isort: split
@@ -123,7 +123,7 @@ def assert_same_series(metrics: dict[str, otlp.Metric], prometheus_text: str) ->
             assert found == sorted(sorted(it.labels.items()) for it in family.samples)
 
 
-@pytest.mark.parametrize("language", OPENTELEMETRY)
+@pytest.mark.parametrize("language", PARTIAL["opentelemetry"])
 def test_recipe_exports_every_series(language: str, receiver: Receiver, tmp_path: Path) -> None:
     name = 'web "1", {a\\b}'
     with contextlib.ExitStack() as stack:

@@ -49,7 +49,11 @@ LANGUAGES = {
     "cpp": Language("C++", "cpp", "cpp/{name}.cpp", "cron.cpp", "service.hpp"),
     "c": Language("C", "c", "c/{name}.c", "cron.c", "service.h"),
 }
-OPENTELEMETRY = {"python": "telemetry.py", "node": "telemetry.mjs", "go": "go/main.go"}
+# The programs of the examples that only some languages have.
+PARTIAL = {
+    "heartbeat": {"python": "heartbeat.py", "go": "go/main.go", "csharp": "Heartbeat.cs"},
+    "opentelemetry": {"python": "telemetry.py", "node": "telemetry.mjs", "go": "go/main.go"},
+}
 
 
 def sources(name: str, key: str) -> list[Path]:
@@ -57,8 +61,8 @@ def sources(name: str, key: str) -> list[Path]:
     language = LANGUAGES[key]
     if name == "cron":
         return [EXAMPLES / name / language.cron]
-    if name == "opentelemetry":
-        return [EXAMPLES / name / OPENTELEMETRY[key]]
+    if name in PARTIAL:
+        return [EXAMPLES / name / PARTIAL[name][key]]
     program = EXAMPLES / "basics" / language.basic.format(name=name, Name=name.title())
     return [program, program.with_name(language.helper)] if language.helper else [program]
 
