@@ -132,15 +132,9 @@ def much():
     with Lab("much", 5) as lab:
         peers = lab.open_all(3)
         rich, writer = peers[0], peers[1]
-
-        def has_last(peer):
-            return peer.ask("get", rich.id, "k99999") is not None
-
         with lab.step("100 MB: all have them"):
             since = time.monotonic()
             rich.ask("fill", "k", "100000", "1000")
-            # `holds` copies and hashes all entries, so polling it would starve the transfer.
-            until("all have the last", lambda: all(has_last(peer) for peer in peers))
             until(
                 "all have them",
                 lambda: all(peer.ask("holds", rich.id)[0] == 100_000 for peer in peers),
@@ -155,7 +149,7 @@ def much():
             since = time.monotonic()
             newcomers = [lab.open(host) for host in (4, 5)]
             slowest, rounds = 0.0, 0
-            while not all(has_last(peer) for peer in newcomers):
+            while any(peer.ask("holds", rich.id)[0] < 100_000 for peer in newcomers):
                 assert time.monotonic() - since < 60, "not all of 100 MB within a minute"
                 rounds += 1
                 changed = time.monotonic()
