@@ -30,6 +30,13 @@ def test_time_limit_ends_a_suite_but_no_build(tmp_path):
     assert failures(tmp_path, *steps, limit=0) == {"build": "", "suite": "did not end within 0 s"}
 
 
+def test_time_limit_of_a_computing_suite_starts_when_it_has_the_cpu(tmp_path):
+    other = Step("other", "sleep 3")
+    hangs = Step("hangs", "sleep 600", count=closing_line, computes=True)
+    results = failures(tmp_path, other, hangs, limit=1)
+    assert list(results.items()) == [("other", ""), ("hangs", "did not end within 1 s")]
+
+
 def test_failed_build_fails_only_the_steps_that_need_it(tmp_path):
     steps = Step("build", "exit 3"), Step("needs", "true", "build"), Step("other", "true")
     assert failures(tmp_path, *steps) == {

@@ -34,6 +34,8 @@ class Running:
 
     def __init__(self, step: Step, log: Path, env: Mapping[str, str]) -> None:
         self.step, self.log, self.start = step, log, time.monotonic()
+        # The time limit counts from here.
+        self.unhindered_since = self.start
         nice = ["nice", "-n", str(NICENESS)] if step.computes else []
         with log.open("wb") as output:
             self.process = subprocess.Popen(
@@ -60,7 +62,7 @@ class Running:
         if (status := self.process.poll()) is not None:
             failure = f"exit status {status}" if status else ""
             self.dismiss_guard()
-        elif self.step.count and seconds > limit:
+        elif self.step.count and time.monotonic() - self.unhindered_since > limit:
             self.end()
             failure = f"did not end within {limit:.0f} s"
         else:
@@ -86,6 +88,14 @@ def has_slot(step: Step, running: Sequence[Running]) -> bool:
     cores = len(os.sched_getaffinity(0))
     slots = cores if step.computes else cores + 1
     return sum(other.computes == step.computes for other in others) < slots
+
+
+def postpone_limits(running: Sequence[Running]) -> None:
+    """Beside a waiting step, a computing step may get almost no CPU time, and must not time out."""
+    if not all(each.step.computes for each in running):
+        for each in running:
+            if each.step.computes:
+                each.unhindered_since = time.monotonic()
 
 
 def blocked(step: Step, needed: Sequence[Result]) -> Result | None:
@@ -119,6 +129,7 @@ def run(
                     waiting.remove(step)
                     running.append(Running(step, logs / f"{step.name}.log", env))
             time.sleep(POLL_SECONDS)
+            postpone_limits(running)
             for each in list(running):
                 if result := each.result(limit):
                     running.remove(each)
