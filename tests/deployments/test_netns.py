@@ -29,7 +29,7 @@ def played(request):
     require("bridge", "nft", "dnsmasq")
     if not IS_BUILT:
         subprocess.run(
-            ["cargo", "build", "--locked", "--quiet", "--example", "netns_peer"],
+            ["cargo", "build", "--locked", "--quiet", "--release", "--example", "netns_peer"],
             cwd=ROOT,
             check=True,
         )

@@ -9,11 +9,12 @@ import json
 import time
 
 from lab import NameServer, Network, Process, Wire
-from support.checkout import EXAMPLES, ROOT
+from support.checkout import ROOT
 from support.waiting import until
 
 BUILD = ROOT / "build" / "netns"
-PEER = EXAMPLES / "netns_peer"
+# Optimized, because a debug build blocks for seconds on the largest values.
+PEER = ROOT / "target" / "release" / "examples" / "netns_peer"
 PORT = 4711
 # The address of the switch, if it runs a DNS server.
 SERVER = "10.0.0.254"

@@ -26,6 +26,7 @@ def build(name: str, command: str, after: str = "", tools: str = "", reads: str 
 def builds() -> list[Step]:
     """Builds that share one of cargo's directories hold its name, because cargo locks it."""
     csharp = "tests hosting demo peer guest standard"
+    peer = "cargo build --locked --release --example netns_peer"
     return [
         computing(build("build", "make library", reads=CORE), "release"),
         computing(build("build-rust", f"{CARGO_TEST} --no-run", reads=f"{CORE} {CLI}"), "debug"),
@@ -54,6 +55,7 @@ def builds() -> list[Step]:
             reads="tests/compat/checkout.py tests/compat/releases/order.txt",
         ),
         computing(build("build-cli", "make build", "build", reads=CLI), "release"),
+        computing(build("build-peer", peer, "build", reads=CORE), "release"),
         build("build-windows", "tests/platforms/run.sh build", "", "windows", f"{CORE} {CLI}"),
         build("build-bindgen", f"{BINDGEN} --no-run", tools="libclang"),
         # Late, because it is the longest build and only one suite waits for it.

@@ -37,7 +37,7 @@ def deployments() -> list[Step]:
     containers = f"{lab} bubblewrap dnsmasq system-python"
     return [
         *shards(
-            4, python("netns", f"{test}netns.py", "build-hosts build-rust", containers, "examples/")
+            4, python("netns", f"{test}netns.py", "build-hosts build-peer", containers, "examples/")
         ),
         *shards(
             4, python("kubernetes", f"{test}kubernetes.py", "build-cli", "kubernetes", "examples/")
