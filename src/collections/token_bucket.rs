@@ -31,11 +31,6 @@ impl TokenBucket {
         enough
     }
 
-    /// Puts `bytes` back, but fills the bucket no further than `level`.
-    pub(crate) fn refund(&mut self, bytes: usize, level: f64) {
-        self.saved = (self.saved + bytes as f64).min(level).max(self.saved);
-    }
-
     /// Time until `bytes` can be spent with `spare` remaining, counted from the last `spend`.
     pub(crate) fn wait_for(&self, bytes: usize, spare: f64) -> Duration {
         Duration::from_secs_f64((bytes as f64 + spare - self.saved).max(0.0) / self.rate)

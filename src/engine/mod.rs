@@ -439,7 +439,7 @@ impl Engine {
                 Effect::PathChanged(peer) => self.sync.on_path_changed(cx, peer),
                 Effect::CongestionEnded => {
                     self.sync.on_congestion_ended(cx);
-                    self.rumors.on_congestion_ended(cx);
+                    cx.pace.controller.clock.reset();
                 }
             }
         }
@@ -615,6 +615,7 @@ impl Engine {
     pub fn check_invariants(&self) -> Result<(), String> {
         let cx = &self.cx;
         cx.members.check_invariants()?;
+        cx.pushes.check_invariants(&cx.pace.controller.uplink)?;
         pieces::check_invariants(cx)?;
         proofs::check_invariants(cx)?;
         self.sync.check_invariants(cx)?;

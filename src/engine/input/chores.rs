@@ -43,7 +43,7 @@ impl Engine {
         self.bans.prune(cx);
         self.sync.prune(cx);
         self.rumors.prune(cx.now);
-        cx.pushes.prune(cx.now);
+        cx.pushes.prune(cx.now, &mut cx.pace.controller.uplink);
         let members = &cx.members;
         let is_known = |life| members.contains(life) || members.departed.get(life).is_some();
         cx.sealer.arrivals.prune(members.len() + members.departed.len(), is_known);

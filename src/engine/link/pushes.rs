@@ -1,15 +1,14 @@
 //! The entries that rumors have pushed to members, until their rows acknowledge them.
 //!
-//! The table charges them to the [`PushWindow`], keeps their fragments for retransmission, and
-//! tells anti-entropy what it need not send.
+//! The table charges them to the [`Uplink`], keeps their fragments for retransmission, and tells
+//! anti-entropy what it need not send. It also protects the socket buffer of a slow member.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use crate::engine::link::fragments::Outgoing;
-use crate::engine::pace::budgets::push::{PushWindow, QUEUE_DELAY_MAX, QUEUE_GROWTH};
-use crate::engine::pace::timeouts::HOP_MIN;
+use crate::engine::pace::controller::{DATAGRAM_BURST_MAX, QUEUE_DELAY_MAX, Uplink};
 use crate::model::{Held, LifeId};
 use crate::time::Time;
 
@@ -27,9 +26,10 @@ type Key = (LifeId, LifeId, u64);
 pub(in crate::engine) struct Push {
     /// The entries follow this sequence number.
     pub after: u64,
+    /// Bytes that count against the window.
     pub bytes: usize,
-    /// Bytes that a prompt acknowledgement returns to the rumor budget.
-    pub tokens: usize,
+    /// Bytes that it takes in the member's UDP socket buffer.
+    pub buffered: usize,
     /// When the acknowledgement arrives if nothing is queued or lost.
     pub due: Time,
     /// Whether `due` is based on a measured RTT. If not, a delay says nothing about queues.
@@ -40,24 +40,15 @@ pub(in crate::engine) struct Push {
     pub fragments: Option<Outgoing>,
 }
 
-impl Push {
-    /// Whether its acknowledgement has taken longer than the RTT and wakeups explain.
-    fn is_late(&self, now: Time) -> bool {
-        now >= self.due + HOP_MIN
-    }
-}
-
 /// The unacknowledged pushes of this node.
 #[derive(Debug, Default)]
 pub(in crate::engine) struct Pushes {
     /// Each push, with the bytes that were in flight once it was sent.
     open: BTreeMap<Key, (Push, usize)>,
-    in_flight: usize,
-    window: PushWindow,
-    /// See [`Pushes::take_refund`].
-    refund: usize,
-    /// Until this time, some member is expected to have a queue of unread pushes.
-    backlog_until: Time,
+    /// Members whose socket buffer is full: the push that has filled it, and when that was.
+    full: BTreeMap<LifeId, (Key, Time)>,
+    /// See [`Pushes::take_drained`].
+    drained: Vec<(LifeId, LifeId)>,
     /// For each rumor, the most bytes that were in flight with a copy that needed no retry.
     delivered: BTreeMap<(LifeId, u64), usize>,
     /// Owners with a large value on its way through the cluster: until when, and its fanout here.
@@ -71,71 +62,73 @@ fn keys_of(peer: LifeId) -> RangeInclusive<Key> {
 }
 
 impl Pushes {
-    /// The unused bytes of the window.
-    pub(in crate::engine) fn available(&self) -> usize {
-        match self.open.len() < PUSHES_MAX {
-            true => self.window.bytes().saturating_sub(self.in_flight),
-            false => 0,
+    /// Whether further pushes can be tracked.
+    pub(in crate::engine) fn has_room(&self) -> bool {
+        self.open.len() < PUSHES_MAX
+    }
+
+    pub(in crate::engine) fn add(&mut self, now: Time, uplink: &mut Uplink, key: Key, push: Push) {
+        if !self.has_room() {
+            return;
         }
-    }
-
-    /// See [`PushWindow::queue_allowance`].
-    pub(in crate::engine) fn queue_allowance(&self, now: Time) -> Duration {
-        self.window.queue_allowance(now).min(LOST_AFTER)
-    }
-
-    /// Whether acknowledgements show a standing queue, on this node's link or at some member.
-    pub(in crate::engine) fn is_queueing(&self, now: Time) -> bool {
-        now < self.backlog_until || self.queue_allowance(now) >= HOP_MIN * QUEUE_GROWTH
-    }
-
-    pub(in crate::engine) fn add(&mut self, key: Key, push: Push) {
-        if self.open.len() < PUSHES_MAX {
-            self.in_flight += push.bytes;
-            let replaced = self.open.insert(key, (push, self.in_flight));
-            self.in_flight -= replaced.map_or(0, |(push, _)| push.bytes);
+        if self.full.contains_key(&key.0) || self.buffered(now, key.0) >= DATAGRAM_BURST_MAX {
+            self.full.insert(key.0, (key, now));
         }
+        uplink.charge(push.bytes);
+        let replaced = self.open.insert(key, (push, uplink.in_flight()));
+        uplink.release(replaced.map_or(0, |(push, _)| push.bytes));
+    }
+
+    /// Bytes that probably wait in a member's socket. Those that are still on the path do not.
+    pub(in crate::engine) fn buffered(&self, now: Time, peer: LifeId) -> usize {
+        let pushes = self.to(peer).map(|(_, _, push)| push);
+        pushes.filter(|push| push.due <= now).map(|push| push.buffered).sum()
+    }
+
+    /// Whether a member must get no pushes until it has read its socket. One push passes from time
+    /// to time, in case that the last one was lost.
+    pub(in crate::engine) fn is_full(&self, now: Time, peer: LifeId) -> bool {
+        self.full.get(&peer).is_some_and(|(_, since)| now < *since + QUEUE_DELAY_MAX)
+    }
+
+    /// Takes the members that have read their full socket, each with the owner of the last push.
+    pub(in crate::engine) fn take_drained(&mut self) -> Vec<(LifeId, LifeId)> {
+        std::mem::take(&mut self.drained)
+    }
+
+    /// Whether an earlier push of the same owner to the same member is unacknowledged.
+    pub(in crate::engine) fn has_predecessor(&self, (peer, owner, to): Key) -> bool {
+        self.open.range((peer, owner, 0)..(peer, owner, to)).next().is_some()
     }
 
     /// Ends the pushes that a peer acknowledges by holding these numbers of an owner.
     pub(in crate::engine) fn on_row(
         &mut self,
         now: Time,
-        peer: LifeId,
-        owner: LifeId,
+        uplink: &mut Uplink,
+        (peer, owner): (LifeId, LifeId),
         held: &Held,
     ) {
+        if self.full.get(&peer).is_some_and(|(key, _)| key.1 == owner && key.2 <= held.end()) {
+            self.full.remove(&peer);
+            self.drained.push((peer, owner));
+        }
         let keys = (peer, owner, 0)..=(peer, owner, held.end());
         while let Some((&key, _)) = self.open.range(keys.clone()).find(|(key, _)| held.has(key.2))
             && let Some((push, queued)) = self.open.remove(&key)
         {
-            self.in_flight -= push.bytes;
+            uplink.release(push.bytes);
             let delivered = self.delivered.entry((owner, key.2)).or_default();
             if !push.is_retried {
                 *delivered = queued.max(*delivered);
-            }
-            // A lost packet delays one push, but a queue also delays the next push.
-            let next = || self.open.range(key..=(peer, owner, u64::MAX)).next();
-            if push.is_late(now) && next().is_some_and(|(_, (next, _))| next.is_late(now)) {
-                let delay = now.since(push.due).min(QUEUE_DELAY_MAX);
-                self.backlog_until = self.backlog_until.max(now + delay);
-            }
-            // Refunds from the fast members would let this node flood a slow member.
-            if !push.is_retried && !push.is_late(now) && now >= self.backlog_until {
-                self.refund = self.refund.saturating_add(push.tokens);
             }
             // A sends copies to B and then to C. If only B needs a retry, the cause is not A's
             // link, whose queue would have delayed or dropped the later copy too.
             let is_random_loss = push.is_retried && queued < *delivered;
             if push.is_timed && !is_random_loss {
-                self.window.on_ack(now, queued, now.since(push.due));
+                uplink.on_ack(now, queued, now.since(push.due));
             }
         }
-    }
-
-    /// Takes the tokens of the pushes that were acknowledged without loss or queueing delay.
-    pub(in crate::engine) fn take_refund(&mut self) -> usize {
-        std::mem::take(&mut self.refund)
     }
 
     /// Notes that the hop of a push has timed out.
@@ -146,9 +139,9 @@ impl Pushes {
     }
 
     /// Stops charging the pushes to a silent peer, so that it cannot delay the other members.
-    pub(in crate::engine) fn release(&mut self, peer: LifeId) {
+    pub(in crate::engine) fn release(&mut self, uplink: &mut Uplink, peer: LifeId) {
         for (_, (push, _)) in self.open.range_mut(keys_of(peer)) {
-            self.in_flight -= std::mem::take(&mut push.bytes);
+            uplink.release(std::mem::take(&mut push.bytes));
         }
     }
 
@@ -190,17 +183,29 @@ impl Pushes {
     }
 
     /// Ends the pushes that count as lost.
-    pub(in crate::engine) fn prune(&mut self, now: Time) {
+    pub(in crate::engine) fn prune(&mut self, now: Time, uplink: &mut Uplink) {
         self.spreading.retain(|_, (until, _)| *until > now);
         self.open.retain(|_, (push, queued)| {
             let is_lost = push.due + LOST_AFTER <= now;
             if is_lost {
-                self.in_flight -= push.bytes;
-                self.window.add_sample(*queued, now.since(push.due));
+                uplink.release(push.bytes);
+            }
+            if is_lost && push.is_timed {
+                uplink.add_sample(*queued, now.since(push.due));
             }
             !is_lost
         });
         let rumors: BTreeSet<_> = self.open.keys().map(|(_, owner, to)| (*owner, *to)).collect();
         self.delivered.retain(|rumor, _| rumors.contains(rumor));
+        self.full.retain(|_, (key, _)| self.open.contains_key(key));
+    }
+
+    /// Checks that the window counts exactly the bytes of the table.
+    pub(in crate::engine) fn check_invariants(&self, uplink: &Uplink) -> Result<(), String> {
+        let bytes: usize = self.open.values().map(|(push, _)| push.bytes).sum();
+        match uplink.in_flight() {
+            counted if counted == bytes => Ok(()),
+            counted => Err(format!("the window counts {counted} bytes, but pushes have {bytes}")),
+        }
     }
 }

@@ -101,25 +101,11 @@ fn drain_piece(cx: &mut Context) {
 }
 
 fn describe_cut(cx: &Context) -> Cut {
-    let me = cx.me();
-    let last_seq = cx.store.last_seq();
-    let offsets = cx.members.others().filter_map(|(_, member)| member.peer.offset(me, me));
-    // Returning to rumors would flood a member that has a queue.
-    let may_speed_up = cx.settings.rumors && !cx.pushes.is_queueing(cx.now);
-    // Members of other zones can take all upload slots. Then nobody in this zone can acknowledge,
-    // and this zone's timeout would make every cut late, so that the flood would never end.
-    let timeout = cx
-        .members
-        .others()
-        .filter(|(life, member)| cx.members.is_remote(*life) && member.peer.streaming(cx.now) > 0)
-        .map(|(life, _)| cx.timeout(life, Wait::Path))
-        .fold(cx.timeout(me, Wait::Path), Duration::max);
+    let is_blocked = cx.pace.controller.clock.blocked_until(cx.now).is_some();
     Cut {
         written: cx.store.written_bytes(),
-        writes: last_seq.saturating_sub(cx.members.local().log.held().watermark),
-        last_seq,
-        acknowledged: offsets.max().filter(|_| may_speed_up).unwrap_or(0),
-        timeout,
+        writes: cx.store.last_seq().saturating_sub(cx.members.local().log.held().watermark),
+        is_late: is_blocked || !cx.settings.rumors,
     }
 }
 

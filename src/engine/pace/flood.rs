@@ -5,8 +5,8 @@
 //! number of keys, and not the number of writes. Sync carries the entries, which takes a while if
 //! they are many; the keys that are written most often are sent ahead of them.
 //!
-//! Acknowledgements set the interval. It halves when a member has received a cut, and doubles when
-//! all members are late with one. Below its minimum, rumors take over again.
+//! The interval doubles while the controller waits for acknowledgements, and halves otherwise. Below
+//! its minimum, the flood ends.
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
@@ -16,9 +16,8 @@ use crate::model::keys::is_reserved;
 use crate::store::entries::dirty::Written;
 use crate::time::Time;
 
-/// Size in bytes of waiting entries that is too much for rumors. It fills about 50 datagrams, each
-/// with acknowledgements of its own; a stream carries that more cheaply.
-pub(in crate::engine) const WAITING_BYTES_MAX: usize = 64 * 1024;
+/// A flood also ends if the application writes fewer bytes than this in the longest interval.
+const SLOW_BYTES: u64 = 64 * 1024;
 
 /// Time until the first cut of a flood: the step of the runtime's timers.
 const CUT_INTERVAL_MIN: Duration = Duration::from_millis(1);
@@ -42,12 +41,8 @@ pub(in crate::engine) struct Cut {
     pub written: u64,
     /// Number of writes since the last cut.
     pub writes: u64,
-    pub last_seq: u64,
-    /// The sequence number up to which the fastest member has all entries. 0 if cuts must not
-    /// become more frequent.
-    pub acknowledged: u64,
-    /// Time until an acknowledgement arrives if nothing is queued.
-    pub timeout: Duration,
+    /// Whether members have not kept up with the earlier cuts.
+    pub is_late: bool,
 }
 
 /// Whether there is a flood, and the keys of the last cut that may be sent ahead.
@@ -57,8 +52,6 @@ pub(in crate::engine) struct Flood {
     next_cut: Option<Time>,
     /// Time from the last cut to the next.
     interval: Duration,
-    /// The last sequence number of the cut that is being timed, and when it is late.
-    timed: (u64, Time),
     /// No cut at all is due, so that members catch up for a proof of delivery.
     is_held: bool,
     /// The same for good, because a leaving node is handing off its entries.
@@ -76,8 +69,6 @@ impl Flood {
     /// Notes that entries are too many for rumors. `written`: bytes that hosts have written in all.
     pub(in crate::engine) fn begin(&mut self, now: Time, written: u64) {
         if self.next_cut.is_none() {
-            // The entries that have caused the flood are late already.
-            self.timed = (u64::MAX, now);
             self.plan_cut(now, CUT_INTERVAL_MIN, written);
         }
     }
@@ -117,18 +108,14 @@ impl Flood {
         // The last cut's keys estimate how many of the new writes remain.
         let coalesced = cut.writes.saturating_sub(self.keys) as f64;
         let is_tight_loop = coalesced >= TIGHT_LOOP_RATE * self.interval.as_secs_f64();
-        let (awaited, deadline) = self.timed;
-        let interval = if cut.acknowledged >= awaited && !is_tight_loop {
-            self.interval / 2
-        } else if now >= deadline || is_tight_loop {
+        let interval = if cut.is_late || is_tight_loop {
             CUT_INTERVAL_MAX.min(2 * self.interval)
         } else {
-            return self.plan_cut(now, self.interval, cut.written);
+            self.interval / 2
         };
-        self.timed = (cut.last_seq, now + cut.timeout);
         // Only the longest interval shows this, because a busy application may pause briefly.
-        let has_slowed_down = self.interval == CUT_INTERVAL_MAX
-            && cut.written - self.written < WAITING_BYTES_MAX as u64;
+        let has_slowed_down =
+            self.interval == CUT_INTERVAL_MAX && cut.written - self.written < SLOW_BYTES;
         if interval < CUT_INTERVAL_MIN || has_slowed_down {
             self.next_cut = None;
         } else {

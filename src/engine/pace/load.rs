@@ -37,7 +37,7 @@ const DELAY_MAX: Duration = Duration::from_millis(500);
 
 /// Maximum time in queues that load explains: [`DELAY_MAX`] at each hop. After that a packet is
 /// more likely lost.
-pub(in crate::engine) const QUEUE_TIME_MAX: Duration = DELAY_MAX.saturating_mul(HOPS);
+const QUEUE_TIME_MAX: Duration = DELAY_MAX.saturating_mul(HOPS);
 
 /// Maximum growth of the delay of acknowledgements beyond its double, so that it can rise from
 /// zero. It is the step of the runtime's timers.
@@ -102,19 +102,24 @@ impl LoadMeter {
     }
 
     /// Whether this node or a peer has recently failed to keep up.
-    pub(in crate::engine) fn is_strained(&self, now: Time) -> bool {
+    fn is_strained(&self, now: Time) -> bool {
         now < self.strained_until
     }
 
     /// Notes the time that entries of this node have needed to return to it in a batch. `rtt`: the
     /// usual RTT, half of which each hop takes even without queues.
     pub(in crate::engine) fn note_return(&mut self, now: Time, time: Duration, rtt: Duration) {
-        self.return_time = time.min(QUEUE_TIME_MAX);
+        self.note_queue_time(time);
         // Overloaded members pass on few entries. That must not look like the end of the load.
         if time >= REPAIR_DELAY_MIN + rtt * HOPS / 2 && now.since(self.changed) <= time {
             self.note_strain(now);
             self.high_until = self.high_until.max(now + LOAD_KEPT + self.return_time * HOPS);
         }
+    }
+
+    /// Notes the time that the last entries of this node have needed, on any route.
+    pub(in crate::engine) fn note_queue_time(&mut self, time: Duration) {
+        self.return_time = time.min(QUEUE_TIME_MAX);
     }
 
     /// Notes the time until a batch was acknowledged. The average has the weights of RFC 6298.
@@ -129,12 +134,6 @@ impl LoadMeter {
     /// Time that the acknowledgement of a batch takes at present.
     pub(in crate::engine) fn ack_delay(&self) -> Duration {
         self.ack_delay
-    }
-
-    /// Notes that this node has more entries than its flight carries. Flights keep the rumors few,
-    /// which must not look like the end of the load while other owners write too.
-    pub(in crate::engine) fn note_demand(&mut self) {
-        self.high_until = self.high_until.max(self.changed + LOAD_KEPT);
     }
 
     /// Notes how long a timer or a packet may have waited for this node.
@@ -158,23 +157,9 @@ impl LoadMeter {
         if self.is_high(now) { self.return_time } else { Duration::ZERO }
     }
 
-    /// Number of changes of the owner a moment ago, while load may be about to begin.
-    pub(in crate::engine) fn recent_changes(&self, now: Time) -> u32 {
-        if self.is_high(now) || now.since(self.changes.1) > CHANGES_TIME {
-            0
-        } else {
-            self.changes.0
-        }
-    }
-
     /// Whether many owners have written lately.
     pub(in crate::engine) fn is_high(&self, now: Time) -> bool {
         now < self.high_until
-    }
-
-    /// Last time that the owner of arriving entries has changed.
-    pub(in crate::engine) fn last_change(&self) -> Time {
-        self.changed
     }
 
     /// Whether entries wait long in queues.

@@ -5,6 +5,7 @@
 
 pub(in crate::engine) mod budgets;
 pub(in crate::engine) mod congestion;
+pub(in crate::engine) mod controller;
 pub(in crate::engine) mod flood;
 pub(in crate::engine) mod health;
 pub(in crate::engine) mod load;
@@ -16,8 +17,10 @@ pub(in crate::engine) mod timeouts;
 use std::time::Duration;
 
 use crate::engine::tuning::Tuning;
+use crate::model::LifeId;
 use crate::time::Time;
 use congestion::Congestion;
+use controller::Controller;
 use flood::Flood;
 use health::LocalHealth;
 use load::LoadMeter;
@@ -30,6 +33,8 @@ pub(in crate::engine) struct Pace {
     pub health: LocalHealth,
     /// Queueing delay in the network.
     pub congestion: Congestion,
+    /// Flow control for this node's entries.
+    pub controller: Controller,
     /// Whether many members write at once.
     pub load: LoadMeter,
     /// Whether hosts write faster than rumors can carry.
@@ -44,6 +49,7 @@ impl Pace {
         Pace {
             health: LocalHealth::new(now),
             congestion: Congestion::default(),
+            controller: Controller::default(),
             load: LoadMeter::default(),
             flood: Flood::default(),
             surge: SurgeMeter::default(),
@@ -54,6 +60,14 @@ impl Pace {
     pub(in crate::engine) fn note_delay(&mut self, now: Time, delay: Duration) {
         self.health.note_lateness(now, delay);
         self.load.note_delay(now, delay);
+    }
+
+    /// Notes the highest sequence number of this node that a member holds.
+    pub(in crate::engine) fn note_ack(&mut self, now: Time, peer: LifeId, highest: u64) {
+        // Under load, repairs wait for about as long as this node's own entries take.
+        if let Some(time) = self.controller.clock.on_ack(now, peer, highest) {
+            self.load.note_queue_time(time);
+        }
     }
 
     /// Notes that the other side of a partition is back. All members learn of that in a moment.

@@ -13,7 +13,6 @@
 
 use std::time::Duration;
 
-use crate::collections::backoff::Backoff;
 use crate::engine::pace::Pace;
 use crate::time::Time;
 
@@ -76,7 +75,7 @@ pub(in crate::engine) const REQUEST_MIN: Duration = ms(50);
 
 /// Minimum time after which a flight is lost. It outlasts the longest wait for a batch, and in a
 /// LAN all tries of a hop.
-pub(in crate::engine) const FLIGHT_MIN: Duration = ms(250);
+const FLIGHT_MIN: Duration = ms(250);
 
 /// Maximum time for the way, and between repeats. Four round trips over a geostationary satellite
 /// take about as long. It bounds the delay after a path has healed.
@@ -212,12 +211,6 @@ impl Pace {
     /// may need for the flights of others. The queues may triple before the flight is lost.
     pub(in crate::engine) fn flight_timeout(&self, now: Time, drain: Duration) -> Duration {
         drain.max(FLIGHT_MIN) + (self.load.queue_time(now) * 3).max(self.congestion.allowance(now))
-    }
-
-    /// Doubles the expected time of a flight after one is lost, in case that queues are the cause.
-    pub(in crate::engine) fn note_lost_flight(&mut self, now: Time) {
-        let time = Backoff::new(FLIGHT_MIN).after(self.load.queue_time(now));
-        self.load.note_return(now, time, Duration::ZERO);
     }
 
     /// Time for which a packet and its answer may wait in queues, under load or for a processor.

@@ -2,19 +2,19 @@
 //!
 //! 1. An owner submits its segments to the collector.
 //! 2. The collector fills a datagram with segments, and sends it down a tree like any rumor.
-//! 3. The owner gets the batch too, and only then sends more ([`Flight`]). Meanwhile newer versions
-//!    of its keys replace older ones.
+//! 3. The owner gets the batch too, which acknowledges its segment to the controller. The batch has
+//!    passed the same queues as for other members, so owners send only as fast as the cluster reads.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use crate::engine::context::Context;
+use crate::engine::pace::controller::{SentRumor, TREE_FANOUT};
 use crate::engine::pace::timeouts::Wait;
 use crate::engine::rumor::collector::Collector;
-use crate::engine::rumor::flight::Flight;
 use crate::engine::rumor::hops::{self, Encoded, Hop, Hops, Payload, Started};
 use crate::engine::rumor::meters;
-use crate::engine::rumor::policy::{COALESCE_TIME, Kind, rumor_room};
+use crate::engine::rumor::policy::{Kind, RATE, RUMOR_BYTES_MAX, rumor_room};
 use crate::engine::rumor::tree::{self, Branch};
 use crate::engine::rumor::versions::is_version;
 use crate::engine::sync::Sync;
@@ -30,8 +30,8 @@ const GATHER_TIME: Duration = Duration::from_millis(10);
 /// Maximum of that time, well below the timeout of a flight.
 const GATHER_TIME_MAX: Duration = Duration::from_millis(100);
 
-/// Maximum number of waiting segments of one owner, so that a broken one cannot fill the queue. A
-/// correct one has at most two flights of three segments there, or a single larger flight.
+/// Maximum number of waiting segments of one owner, so that a broken one cannot fill the queue. Some
+/// releases submit that many at once.
 const OWNER_SEGMENTS_MAX: usize = 8;
 
 /// Number of flights in a row that a collector may acknowledge without sending them on. One may
@@ -59,17 +59,15 @@ impl Payload for Timed {
         let aged = Segments::aged(&self.bytes, cx.now.millis_since(self.at));
         (kind::BATCH, Batch::encode(hop.id, hop.range(cx), &aged))
     }
-
-    fn is_refunded(&self, cx: &Context, hop: &Hop) -> bool {
-        // The average includes the slow members, which refunds from the fast members would flood.
-        cx.now.since(hop.sent).max(cx.pace.load.ack_delay()) < cx.timeout(hop.peer, Wait::Path)
-    }
 }
 
 /// State of the batches, as an owner and as a collector.
 #[derive(Debug)]
 pub(super) struct BatchRumors {
-    pub flight: Flight,
+    /// The last number of this node's segment that has not returned yet, and when it was submitted.
+    in_flight: Option<(u64, Time)>,
+    /// Number of segments in a row before it that have not returned.
+    lost_flights: u32,
     last_collector: LifeId,
     /// The hops of the last entries that were sent ahead.
     ahead: Vec<Started>,
@@ -83,7 +81,8 @@ impl BatchRumors {
     /// No load yet.
     pub(super) fn new() -> BatchRumors {
         BatchRumors {
-            flight: Flight::default(),
+            in_flight: None,
+            lost_flights: 0,
             last_collector: LifeId::NONE,
             ahead: Vec::new(),
             collector: Collector::new(OWNER_SEGMENTS_MAX),
@@ -95,10 +94,10 @@ impl BatchRumors {
     pub(super) fn submit(&mut self, cx: &mut Context, hops: &mut Hops, segment: &[u8], to: u64) {
         // The long wait of a version must neither block later writes nor count as overload.
         if !is_version(segment) {
-            self.flight.add(cx, to);
+            self.start_flight(cx, to);
         }
-        if self.flight.lost >= LOST_FLIGHTS_MAX {
-            self.flight.lost = 0;
+        if self.lost_flights >= LOST_FLIGHTS_MAX {
+            self.lost_flights = 0;
             hops.avoid(cx.now, Kind::Batches, self.last_collector);
         }
         let mut bytes = Vec::with_capacity(Segments::size_of(segment));
@@ -108,6 +107,17 @@ impl BatchRumors {
             self.add(cx, self.last_collector, segment);
             self.send(cx, hops);
         }
+    }
+
+    /// Reports a segment to the controller. This node is the receiver that it waits for.
+    fn start_flight(&mut self, cx: &mut Context, to: u64) {
+        let is_lost = self.in_flight.replace((to, cx.now)).is_some();
+        self.lost_flights = if is_lost { self.lost_flights + 1 } else { 0 };
+        // The collector may have a segment of each member to send first.
+        let bytes = cx.members.peer_count() * RUMOR_BYTES_MAX * TREE_FANOUT;
+        let timeout = cx.pace.flight_timeout(cx.now, Duration::from_secs_f64(bytes as f64 / RATE));
+        let me = cx.me();
+        cx.pace.controller.on_sent(cx.now, SentRumor { to, rtt: None, timeout }, &[me]);
     }
 
     /// Sends single entries of this node ahead of those before them. In batches of its own, because
@@ -171,15 +181,11 @@ impl BatchRumors {
             if due > cx.now {
                 break due;
             }
-            if !hops.budget_wait(cx.now, Kind::Batches, room).is_zero() {
-                break cx.now + COALESCE_TIME;
-            }
             self.start(cx, hops);
         };
     }
 
-    /// Sends what this collector has without waiting, because it is about to leave. Batches beyond
-    /// the budget would overflow the sockets of their receivers, and are left to sync.
+    /// Sends what this collector has without waiting, because it is about to leave.
     pub(super) fn flush(&mut self, cx: &mut Context, hops: &mut Hops) {
         while !self.collector.is_empty() {
             self.start(cx, hops);
@@ -195,12 +201,16 @@ impl BatchRumors {
         hops.spread(cx, Branch::Root, batch);
     }
 
-    /// Ends the flight if its last segment is in a batch.
+    /// Ends the flight if its segment is in a batch.
     fn note_returned(&mut self, cx: &mut Context, segments: &Segments<'_>) {
         let me = cx.me();
-        for segment in segments.iter().filter(|segment| segment.head.owner == me) {
-            self.flight.on_returned(cx, segment.head.to);
-        }
+        let is_here = |to| segments.iter().any(|own| (own.head.owner, own.head.to) == (me, to));
+        let Some((to, sent)) = self.in_flight.take_if(|(to, _)| is_here(*to)) else { return };
+        // A collector gets its own segments back at once. Other members are about two hops away.
+        let time = cx.now.since(sent).max(cx.pace.load.ack_delay() * 2);
+        cx.pace.load.note_return(cx.now, time, cx.members.usual_rtt(me).unwrap_or_default());
+        cx.times.note_acknowledged(cx.now, to);
+        cx.pace.controller.clock.on_ack(cx.now, me, to);
     }
 
     /// Handles `BATCH`: passes it on or collects it, and applies its entries.

@@ -6,7 +6,7 @@
 //!    the silent member may have served only part of its range.
 //! 3. The later tries only query the silent member.
 //!
-//! Entries of any size are pushed while the push window has room ([`fanout`], [`push`]). Otherwise
+//! Entries of any size are pushed while the push window has room ([`push`]). Otherwise
 //! entries that exceed a datagram are announced from the beginning.
 
 use std::sync::Arc;
@@ -14,14 +14,14 @@ use std::sync::Arc;
 use crate::engine::context::Context;
 use crate::engine::link::outbox::Target;
 use crate::engine::members::distance::RTT_UNMEASURED;
-use crate::engine::pace::budgets::push::QUEUE_DELAY_MAX;
+use crate::engine::pace::controller::{QUEUE_DELAY_MAX, TREE_FANOUT};
 use crate::engine::pace::timeouts::{REQUEST_MIN, Wait};
 use crate::engine::rumor::hops::{Encoded, Hop, Hops, Payload, Receipt};
+use crate::engine::rumor::meters;
 use crate::engine::rumor::policy::{BRANCH_TRIES, Kind, RUMOR_HEAD_BYTES};
 use crate::engine::rumor::push::{self, Span};
 use crate::engine::rumor::route::{self, Route, Stage};
-use crate::engine::rumor::tree::{self, Branch, Shape, TREE_FANOUT};
-use crate::engine::rumor::{fanout, meters};
+use crate::engine::rumor::tree::{self, Branch, Shape};
 use crate::engine::sync::{SharedEncoding, Sync};
 use crate::model::{Held, LifeId, RingRange};
 use crate::time::Time;
@@ -113,13 +113,11 @@ impl News {
         }
     }
 
-    /// The fanout of a push. `spare`: bytes that the budget has for a wider tree.
-    fn fanout(&self, cx: &Context, branch: Branch, spare: usize) -> usize {
+    /// The fanout of a push.
+    fn fanout(&self, cx: &Context, branch: Branch) -> usize {
         let Span { owner, bytes, .. } = self.span;
-        let affordable =
-            push::affordable(cx, bytes).min(spare / self.size()).min(cx.tuning.fanout_max);
         // With many writers, every member has work, and a narrow tree shares it best.
-        if affordable <= TREE_FANOUT || cx.pace.load.is_high(cx.now) {
+        if !cx.pushes.has_room() || cx.pace.load.is_high(cx.now) {
             return TREE_FANOUT;
         }
         let receivers = || tree::receivers(cx, branch).filter(|life| *life != owner);
@@ -129,7 +127,8 @@ impl News {
             return TREE_FANOUT; // This node would refuse some of their requests.
         }
         let rtt = cx.members.usual_rtt(cx.me()).unwrap_or(RTT_UNMEASURED);
-        fanout::fastest(receivers().count(), bytes, rtt, affordable)
+        let copies_max = push::copies_max(bytes).min(cx.tuning.fanout_max);
+        cx.pace.controller.fanout(cx.now, receivers().count(), bytes, rtt, copies_max)
     }
 }
 
@@ -141,7 +140,9 @@ fn rumor(cx: &Context, range: RingRange, (segment, at): &Timed) -> Vec<u8> {
 /// Notes that other members are about to receive a large value of an owner.
 fn note_spreading(cx: &mut Context, owner: LifeId, fanout: usize) {
     if cx.members.contains(owner) {
-        let until = cx.now + cx.timeout(owner, Wait::Request) + cx.pushes.queue_allowance(cx.now);
+        let until = cx.now
+            + cx.timeout(owner, Wait::Request)
+            + cx.pace.controller.uplink.queue_allowance(cx.now);
         cx.pushes.note_spreading(owner, until, fanout);
     }
 }
@@ -182,11 +183,11 @@ impl Payload for News {
         cx.send_encoded(to, kind, &body);
     }
 
-    fn shape(&self, cx: &mut Context, branch: Branch, spare: usize) -> Shape {
+    fn shape(&self, cx: &mut Context, branch: Branch) -> Shape {
         let owner = self.span.owner;
         let fanout = match self.content {
             Content::Nothing => TREE_FANOUT,
-            _ => self.fanout(cx, branch, spare),
+            _ => self.fanout(cx, branch),
         };
         if self.is_large() {
             note_spreading(cx, owner, fanout);
@@ -202,10 +203,16 @@ impl Payload for News {
     fn receipt(&self, cx: &mut Context, hop: &Hop) -> Receipt {
         let (now, Span { owner, to, .. }) = (cx.now, self.span);
         if peer_holds(cx, hop.peer, owner, to) {
+            if owner == cx.me() {
+                cx.pace.note_ack(now, hop.peer, to);
+            }
             return Receipt::Acknowledged;
         }
+        if is_queued(cx, hop, self.span) {
+            return Receipt::Expected(now + cx.timeout(hop.peer, Wait::Hop));
+        }
         // Each try may wait in a queue.
-        let queued = cx.pace.backlog(now).max(cx.pushes.queue_allowance(now));
+        let queued = cx.pace.backlog(now).max(cx.pace.controller.uplink.queue_allowance(now));
         let mut earliest = hop.sent + queued * (hop.tries as u32 + 1);
         if self.is_large() && hop.tries > 0 {
             earliest += QUEUE_DELAY_MAX; // A needless take-over would send the value twice.
@@ -226,6 +233,10 @@ impl Payload for News {
         cx.pace.load.note_strain(now);
         meters::note_load(cx, owner);
         Receipt::Missing
+    }
+
+    fn skips(&self, cx: &Context, peer: LifeId) -> bool {
+        cx.pushes.is_full(cx.now, peer)
     }
 
     fn owner(&self) -> Option<LifeId> {
@@ -331,18 +342,22 @@ fn is_first(hops: &mut Hops, owner: LifeId, to: u64, range: RingRange) -> bool {
 }
 
 /// Announces to a branch that this node holds a number of an owner.
-pub(super) fn announce(
-    cx: &mut Context,
-    hops: &mut Hops,
-    (owner, to): (LifeId, u64),
-    branch: Branch,
-) {
+fn announce(cx: &mut Context, hops: &mut Hops, (owner, to): (LifeId, u64), branch: Branch) {
     hops.spread(cx, branch, Arc::new(News::announced(owner, to)));
 }
 
 /// Whether this node holds a number of an owner.
 fn holds(cx: &Context, owner: LifeId, to: u64) -> bool {
     cx.members.get(owner).is_some_and(|m| m.log.held().has(to))
+}
+
+/// Whether a hop probably waits in the socket of a member that is still reading earlier pushes.
+fn is_queued(cx: &Context, hop: &Hop, Span { owner, to, .. }: Span) -> bool {
+    cx.members.get(hop.peer).is_some_and(|member| {
+        member.peer.contact().heard > hop.sent
+            && cx.pushes.has_predecessor((hop.peer, owner, to))
+            && member.peer.recent().committed.get(owner).is_some_and(|held| held.end() < to)
+    })
 }
 
 /// Whether a peer has stated, or was proven, to hold a number of an owner.

@@ -16,12 +16,13 @@ use std::time::Duration;
 
 use crate::collections::hash::{HashMap, HashState};
 use crate::collections::recent::Recent;
+use crate::collections::token_bucket::TokenBucket;
 use crate::engine::context::Context;
 use crate::engine::link::outbox::Target;
-use crate::engine::rumor::budget::Budget;
+use crate::engine::pace::controller::TREE_FANOUT;
 use crate::engine::rumor::collector::Choice;
-use crate::engine::rumor::policy::{BRANCH_TRIES, Kind, POLICIES, Policy, Submission, copy_cost};
-use crate::engine::rumor::tree::{self, Branch, Shape, TREE_FANOUT};
+use crate::engine::rumor::policy::{BRANCH_TRIES, Kind, POLICIES, Policy, Submission};
+use crate::engine::rumor::tree::{self, Branch, Shape};
 use crate::model::{LifeId, MemberStatus, RingRange};
 use crate::time::Time;
 
@@ -64,24 +65,24 @@ pub(super) trait Payload: Debug + Send + Sync {
     /// Notes that a hop begins to wait for its receipt, or ends to.
     fn on_waiting(&self, _cx: &mut Context, _begins: bool) {}
 
-    /// The one member that it comes from. That member gets no hop, and a fair share of the budget.
+    /// The one member that it comes from. That member gets no hop.
     fn owner(&self) -> Option<LifeId> {
         None
     }
 
-    /// The tree for a branch. `spare`: bytes that the budget has for a wider one.
-    fn shape(&self, _cx: &mut Context, _branch: Branch, _spare: usize) -> Shape {
+    /// Whether a member that has no branch to serve is left out, because it is too far behind.
+    fn skips(&self, _cx: &Context, _peer: LifeId) -> bool {
+        false
+    }
+
+    /// The tree for a branch.
+    fn shape(&self, _cx: &mut Context, _branch: Branch) -> Shape {
         Shape::NARROW
     }
 
     /// A cheaper payload for a take-over, because most of the branch may have this one already.
     fn substitute(&self) -> Option<Arc<dyn Payload>> {
         None
-    }
-
-    /// Whether the acknowledgement frame that has just arrived returns a hop's bytes to the budget.
-    fn is_refunded(&self, _cx: &Context, _hop: &Hop) -> bool {
-        false
     }
 }
 
@@ -152,7 +153,7 @@ pub(super) struct Acknowledged {
 /// What the table keeps for each kind of rumor.
 #[derive(Debug)]
 struct Lane {
-    budget: Budget,
+    budget: TokenBucket,
     /// Number of its hops in the table.
     waiting: usize,
     collectors: Choice,
@@ -179,7 +180,7 @@ impl Hops {
     /// No hop yet, and full budgets.
     pub(super) fn new(now: Time) -> Hops {
         let lanes = std::array::from_fn(|kind| Lane {
-            budget: Budget::new(now, POLICIES[kind].budget),
+            budget: TokenBucket::new(now, POLICIES[kind].budget.0, POLICIES[kind].budget.1),
             waiting: 0,
             collectors: Choice::default(),
             newest_acked: now,
@@ -212,8 +213,7 @@ impl Hops {
         failed: &[LifeId],
     ) -> Option<Vec<Started>> {
         let (kind, owner) = (payload.kind(), payload.owner());
-        let spare = self.lane(kind).budget.spare(cx.now);
-        let shape = payload.shape(cx, branch, spare);
+        let shape = payload.shape(cx, branch);
         let mut parts =
             tree::split(cx, branch, shape, |life| Some(life) == owner || failed.contains(&life));
         if !kind.policy().reaches_suspects {
@@ -222,8 +222,12 @@ impl Hops {
                 cx.members.claim(*peer).is_some_and(|c| !c.status.is_accused())
             });
         }
-        let cost = copy_cost(cx, payload.size()) * parts.len();
-        if !parts.is_empty() && !self.lane(kind).budget.spend(cx.now, owner, cost) {
+        parts.retain(|(peer, part)| {
+            !payload.skips(cx, *peer)
+                || !matches!(part, Branch::Local(range) if tree::is_leaf(cx, *peer, *range))
+        });
+        let is_free = kind.policy().is_paced && failed.is_empty();
+        if !is_free && !self.lane(kind).budget.spend(cx.now, payload.size() * parts.len(), 0.0) {
             cx.counters.rumors_held_back += 1;
             return None;
         }
@@ -248,16 +252,6 @@ impl Hops {
             self.start(cx, (collector, None), payload, failed);
         }
         collector
-    }
-
-    /// Time until a payload of this size leaves the reserve of the budget untouched.
-    pub(super) fn budget_wait(&mut self, now: Time, kind: Kind, size: usize) -> Duration {
-        self.lane(kind).budget.wait_for(now, size * TREE_FANOUT)
-    }
-
-    /// Credits the budget with the entries that members have acknowledged promptly.
-    pub(super) fn collect_refund(&mut self, cx: &mut Context) {
-        self.lane(Kind::Entries).budget.refund(cx.pushes.take_refund());
     }
 
     /// Passes over a collector for a while.
@@ -345,9 +339,6 @@ impl Hops {
         let key = key.filter(|key| self.queue.get(key).is_some_and(is_meant));
         let acked = if let Some(hop) = key.and_then(|key| self.queue.remove(&key)) {
             self.end(cx, &hop);
-            if hop.tries == 0 && hop.branch.is_some() && hop.payload.is_refunded(cx, &hop) {
-                self.lane(kind).budget.refund(copy_cost(cx, hop.payload.size()));
-            }
             Acknowledged { sent: hop.sent, is_submission: hop.branch.is_none(), is_late: false }
         } else {
             let (_, sent) = self.lane(kind).given_up.take(|(hop, _)| *hop == (sender, id))?;
@@ -396,7 +387,7 @@ impl Hops {
     fn on_missing(&mut self, cx: &mut Context, mut hop: Hop) -> Option<Encoded> {
         let (kind, policy) = (hop.payload.kind(), hop.policy());
         let cost = hop.payload.size() * policy.failure_cost;
-        if !self.lane(kind).budget.spend(cx.now, hop.payload.owner(), cost) {
+        if !self.lane(kind).budget.spend(cx.now, cost, 0.0) {
             cx.counters.rumors_held_back += 1;
             self.end(cx, &hop);
             return None;
@@ -421,7 +412,8 @@ impl Hops {
     /// Number of tries that a hop gets as things are now.
     fn tries_max(&mut self, cx: &Context, hop: &Hop) -> usize {
         let Some(member) = cx.members.get(hop.peer).filter(|m| m.is_present()) else { return 0 };
-        let is_budget_low = !self.budget_wait(cx.now, hop.payload.kind(), 0).is_zero();
+        let half = hop.policy().budget.1 / 2.0;
+        let is_budget_low = !self.lane(hop.payload.kind()).budget.spend(cx.now, 0, half);
         let (fewer, applies) = hop.policy().fewer_tries;
         let tries = match hop.submission() {
             Some(way) => way.tries.len(),
@@ -485,7 +477,8 @@ fn transmit(cx: &mut Context, hop: &Hop) -> Time {
 
 /// Notes that a member has not acknowledged in time, so that trees have it as a leaf.
 pub(super) fn note_late(cx: &mut Context, peer: LifeId) {
-    cx.pushes.release(peer);
+    cx.pushes.release(&mut cx.pace.controller.uplink, peer);
+    cx.pace.controller.clock.on_silent(peer);
     if let Some(member) = cx.members.get_mut(peer) {
         member.peer.contact_mut().missed_ack = true;
     }

@@ -7,15 +7,10 @@ use crate::time::Time;
 
 /// Notes that a rumor of an owner has caused work.
 pub(super) fn note_load(cx: &mut Context, owner: LifeId) {
-    if cx.pushes.is_queueing(cx.now) {
+    if cx.pace.controller.uplink.is_queueing(cx.now) {
         cx.pace.load.note_strain(cx.now);
     }
     cx.pace.load.note(cx.now, owner, cx.members.peer_count(), cx.pace.health.lag(), &cx.tuning);
-}
-
-/// Whether saving packets matters more than latency now.
-pub(super) fn is_strained(cx: &Context) -> bool {
-    cx.pace.load.is_strained(cx.now) || cx.members.peer_count() >= cx.tuning.load_peers
 }
 
 /// Notes that this node has more entries to send than rumors can carry.

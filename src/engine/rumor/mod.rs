@@ -15,12 +15,9 @@
 //! collector, it also needs a line in each method of [`Rumors`] that names `groups`.
 
 mod batches;
-mod budget;
 mod claims;
 mod collector;
 mod entries;
-mod fanout;
-mod flight;
 mod groups;
 mod hops;
 mod meters;
@@ -31,12 +28,12 @@ mod records;
 mod route;
 pub(in crate::engine) mod tree;
 mod versions;
-mod window;
 
 use std::time::Duration;
 
 use crate::engine::context::Context;
 use crate::engine::link::fragments::{Reassembly, Received};
+use crate::engine::pace::controller::COALESCE_TIME;
 use crate::engine::sync::{Sync, Touched};
 use crate::engine::timers::Timer;
 use crate::model::{ClaimRank, LifeId, RingRange};
@@ -47,7 +44,7 @@ use claims::ClaimRumors;
 use groups::GroupRumors;
 use hops::Hops;
 use own::{OwnEntries, Ways};
-use policy::{COALESCE_TIME, Kind};
+use policy::Kind;
 use tree::Branch;
 
 /// State of all rumors.
@@ -66,7 +63,7 @@ impl Rumors {
     pub(super) fn new(now: Time) -> Rumors {
         Rumors {
             hops: Hops::new(now),
-            own: OwnEntries::new(now),
+            own: OwnEntries::new(),
             batches: BatchRumors::new(),
             claims: ClaimRumors::new(),
             groups: GroupRumors::new(now),
@@ -180,16 +177,10 @@ impl Rumors {
 
     /// Sends what waits for a batch or a group, because this node is about to leave.
     pub(super) fn on_leave(&mut self, cx: &mut Context) {
-        self.own.on_leave(cx);
+        (cx.pace.load, cx.pace.flood) = Default::default();
         self.batches.flush(cx, &mut self.hops);
         let waiting = self.groups.take_waiting(cx.now);
         claims::spread(cx, &mut self.hops, Branch::Root, &waiting);
-    }
-
-    /// Releases the writes that wait for a flight which was lost during congestion.
-    pub(super) fn on_congestion_ended(&mut self, cx: &Context) {
-        self.batches.flight.shorten_deadline(cx);
-        self.own.resume(cx.now);
     }
 
     /// Sends the claims that wait for further ones.
@@ -199,10 +190,9 @@ impl Rumors {
 
     /// Sets the timers of this room. Call it at the end of each call of the engine.
     pub(super) fn schedule(&mut self, cx: &mut Context) {
-        self.hops.collect_refund(cx);
-        if let Some(at) = self.batches.flight.take_end() {
-            self.own.resume(at);
-        }
+        // Any packet may have had the acknowledgement that entries wait for.
+        self.own.send(cx, &mut Ways { hops: &mut self.hops, batches: &mut self.batches });
+        push::resume(cx);
         let due = [self.own.due(), self.batches.due(), self.claims.due(), self.groups.due()];
         cx.timers.set(Timer::Rumor, due.into_iter().fold(self.reassembly.due(), Time::min));
         cx.timers.set(Timer::Hop, self.hops.next_timeout());

@@ -5,13 +5,9 @@ use std::time::Duration;
 use crate::collections::backoff::Backoff;
 use crate::engine::context::Context;
 use crate::engine::members::member::Member;
+use crate::engine::pace::controller::TREE_FANOUT;
 use crate::engine::pace::timeouts::Wait::{self, BatchHop, ClaimHop, Hop, LateClaimHop, Submit};
-use crate::engine::rumor::tree::TREE_FANOUT;
 use crate::wire::frame::Frame;
-
-/// Minimum time between two rumors that this node starts, so that a burst of writes or claims
-/// shares one. It is the step of the runtime's timers.
-pub(super) const COALESCE_TIME: Duration = Duration::from_millis(1);
 
 /// Maximum size in bytes of a payload. With all heads, it fits a datagram on nearly every path.
 pub(super) const RUMOR_BYTES_MAX: usize = 1200;
@@ -20,8 +16,8 @@ pub(super) const RUMOR_BYTES_MAX: usize = 1200;
 /// ages, which grow on the way.
 pub(super) const RUMOR_HEAD_BYTES: usize = 64;
 
-/// Bytes per second that a kind of rumor may send without prompt acknowledgements. A fifteenth of
-/// 1 Gbit/s leaves a congested link to the application.
+/// Bytes per second that a kind of rumor may retransmit. A fifteenth of 1 Gbit/s leaves a congested
+/// link to the application.
 pub(super) const RATE: f64 = 8e6;
 
 /// Maximum bytes in one burst. Each of the four receivers gets 64 KiB, which fits its socket.
@@ -34,12 +30,6 @@ pub(super) const BRANCH_TRIES: usize = 2;
 /// Bytes that a payload may have.
 pub(super) fn rumor_room(cx: &Context) -> usize {
     cx.outbox.room().saturating_sub(RUMOR_HEAD_BYTES).min(RUMOR_BYTES_MAX)
-}
-
-/// Tokens that one copy of `bytes` costs. The budget is sized for [`TREE_FANOUT`] receivers, so
-/// copies cost more in a smaller cluster. A lone peer would otherwise get four times the burst.
-pub(super) fn copy_cost(cx: &Context, bytes: usize) -> usize {
-    bytes * TREE_FANOUT / cx.members.peer_count().clamp(1, TREE_FANOUT)
 }
 
 /// Declares each kind with its policy, so that neither can lack the other.
@@ -84,6 +74,8 @@ pub(super) struct Policy {
     /// Bytes per second and in one burst. Each kind has a budget of its own, so that entries cannot
     /// delay claims.
     pub budget: (f64, f64),
+    /// Whether acknowledgements pace the first tries, so that only failures use the budget.
+    pub is_paced: bool,
     /// Number of copies of the payload that a failed try takes out of the budget.
     pub failure_cost: usize,
     /// How a payload reaches its collector; `None` if each origin starts its own tree.
@@ -118,7 +110,8 @@ const ENTRIES: Policy = Policy {
     failed_max: 4,
     reaches_suspects: true,
     budget: (RATE, BURST),
-    // As much as a new rumor, so that an owner slows down while its hops fail.
+    is_paced: true,
+    // A failure can cost a take-over, which sends that many copies.
     failure_cost: TREE_FANOUT,
     submission: None,
 };
@@ -141,6 +134,7 @@ const CLAIMS: Policy = Policy {
     fewer_tries: (4, |cx, _, is_budget_low| is_budget_low || cx.pace.surge.is_high(cx.now)),
     // About 125 claims a second, after a burst of 500. More come only in a surge, as groups.
     budget: (64e3, BURST),
+    is_paced: false,
     ..ENTRIES
 };
 
@@ -152,7 +146,7 @@ const BATCHES: Policy = Policy {
     // A repeat only adds to the queue of a member that is late again and again.
     fewer_tries: (1, |_, peer, _| peer.peer.contact().missed_ack),
     reaches_suspects: false,
-    // Flights slow the owners down already.
+    // The owners already slow down while their batches are late.
     failure_cost: 1,
     submission: Some(Submission {
         // One try more than a branch gets, because two collectors fill their datagrams less.
@@ -180,6 +174,7 @@ const GROUPS: Policy = Policy {
     reaches_suspects: false,
     // Groups that have waited for proofs leave together: 400 of them fit.
     budget: (RATE, 2e6),
+    is_paced: false,
     // Failures are usual here, and must not use up the budget of the take-overs.
     failure_cost: 1,
     submission: Some(Submission {

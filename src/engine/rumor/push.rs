@@ -6,18 +6,19 @@ use crate::engine::link::fragments::Outgoing;
 use crate::engine::link::outbox::Target;
 use crate::engine::link::pushes::Push;
 use crate::engine::members::distance::RTT_UNMEASURED;
+use crate::engine::pace::controller::DATAGRAM_BURST_MAX;
 use crate::engine::pace::timeouts::Wait;
-use crate::engine::rumor::policy::{RUMOR_HEAD_BYTES, copy_cost};
+use crate::engine::rumor::policy::RUMOR_HEAD_BYTES;
 use crate::engine::sync::{self, SharedEncoding};
-use crate::model::LifeId;
+use crate::model::{LifeId, RingRange};
 use crate::wire::frame::{Announcement, FRAGMENTED_MAX, FragmentNack, Frame, kind};
 use crate::wire::packet::VERSION_FRAGMENTS;
 
 /// Maximum size in bytes of a segment that is sent in fragments.
 pub(super) const SEGMENT_MAX: usize = FRAGMENTED_MAX - RUMOR_HEAD_BYTES;
 
-/// Maximum bytes in flight to a member for it to get fragments. They must fit its socket buffer.
-const PEER_BYTES_MAX: usize = 64 << 10;
+/// Bytes of a socket buffer that even the smallest datagram takes, with the kernel's overhead.
+const DATAGRAM_COST_MIN: usize = 1 << 10;
 
 /// Maximum bytes of the datagrams of one rumor. They must fit this node's socket buffer.
 const BURST_MAX: usize = 512 << 10;
@@ -37,15 +38,19 @@ pub(super) struct Span {
     pub bytes: usize,
 }
 
-/// The number of copies that the push window and the sockets allow now.
-pub(super) fn affordable(cx: &Context, bytes: usize) -> usize {
-    let sockets = if bytes <= SEGMENT_MAX { BURST_MAX / bytes.max(1) } else { STREAMS_MAX };
-    sockets.min(cx.pushes.available() / bytes.max(1))
+/// The number of copies that this node's sockets allow.
+pub(super) fn copies_max(bytes: usize) -> usize {
+    if bytes <= SEGMENT_MAX { BURST_MAX / bytes.max(1) } else { STREAMS_MAX }
+}
+
+/// Whether the push window has any room.
+pub(super) fn has_room(cx: &Context) -> bool {
+    cx.pushes.has_room() && cx.pace.controller.uplink.available() > 0
 }
 
 /// Whether a member acknowledges its pushes in time.
 pub(super) fn is_keeping_up(cx: &Context, peer: LifeId) -> bool {
-    let wait = cx.timeout(peer, Wait::Hop) + cx.pushes.queue_allowance(cx.now);
+    let wait = cx.timeout(peer, Wait::Hop) + cx.pace.controller.uplink.queue_allowance(cx.now);
     cx.members.get(peer).is_some_and(|member| member.acknowledges())
         && !cx.pushes.is_congested(cx.now, peer, wait)
 }
@@ -53,13 +58,12 @@ pub(super) fn is_keeping_up(cx: &Context, peer: LifeId) -> bool {
 /// Whether a member can receive these entries in fragments now.
 pub(super) fn accepts_fragments(cx: &Context, peer: LifeId, span: Span) -> bool {
     let Some(member) = cx.members.get(peer) else { return false };
-    // A transfer that is in progress may already have these entries, and a stream goes on to them.
+    // A transfer that is in progress may already have these entries.
     let flight = member.peer.recent().in_flight.get(&span.owner);
-    let is_transferring = flight.is_some_and(|flight| {
-        flight.until > cx.now && (flight.to > span.after || !flight.pieces.is_empty())
-    });
-    let in_flight: usize = cx.pushes.to(peer).map(|(_, _, push)| push.bytes).sum();
-    let fits = span.bytes <= SEGMENT_MAX && in_flight + span.bytes <= PEER_BYTES_MAX;
+    let is_transferring =
+        flight.is_some_and(|flight| flight.until > cx.now && flight.to >= span.to);
+    let buffered = cx.pushes.buffered(cx.now, peer);
+    let fits = span.bytes <= SEGMENT_MAX && buffered + span.bytes <= DATAGRAM_BURST_MAX;
     fits && !is_transferring && member.claim.versions.1 >= VERSION_FRAGMENTS
 }
 
@@ -97,16 +101,30 @@ pub(super) fn track(
     round_trips: u32,
     fragments: Option<Outgoing>,
 ) {
-    if fragments.is_none() && !cx.members.get(peer).is_some_and(|member| member.acknowledges()) {
-        return; // Its silence says nothing about this node's link.
-    }
+    // The delays of a silent member say nothing about this node's link.
+    let is_charged = fragments.is_some() || cx.members.get(peer).is_some_and(|m| m.acknowledges());
     let rtt = cx.members.rtt(peer);
-    let due = cx.now + rtt.unwrap_or(RTT_UNMEASURED) * round_trips;
-    let is_datagram = round_trips == 1 && fragments.is_none();
-    let tokens = if is_datagram { copy_cost(cx, bytes + RUMOR_HEAD_BYTES) } else { 0 };
-    let is_timed = rtt.is_some();
-    let push = Push { after, bytes, tokens, due, is_timed, is_retried: false, fragments };
-    cx.pushes.add((peer, owner, to), push);
+    let push = Push {
+        after,
+        bytes: if is_charged { bytes } else { 0 },
+        buffered: if round_trips == 1 { bytes.max(DATAGRAM_COST_MIN) } else { 0 },
+        due: cx.now + rtt.unwrap_or(RTT_UNMEASURED) * round_trips,
+        is_timed: is_charged && rtt.is_some(),
+        is_retried: false,
+        fragments,
+    };
+    cx.pushes.add(cx.now, &mut cx.pace.controller.uplink, (peer, owner, to), push);
+}
+
+/// Tells the members that have emptied a full socket what they have missed meanwhile.
+pub(super) fn resume(cx: &mut Context) {
+    for (peer, owner) in cx.pushes.take_drained() {
+        if let (Some(target), Some(writer)) = (cx.members.target(peer), cx.members.get(owner)) {
+            let to = writer.log.held().watermark;
+            let news = Announcement { range: RingRange::NONE, owner, to, pushed_after: None };
+            cx.send(target, &Frame::Announcement(news));
+        }
+    }
 }
 
 /// Asks a member which fragments of a push it is missing. Returns false if it was sent none.

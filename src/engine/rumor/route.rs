@@ -1,7 +1,6 @@
 //! Chooses the route on which entries travel. Flow control decides only when they leave.
 
 use crate::engine::context::Context;
-use crate::engine::pace::flood::WAITING_BYTES_MAX;
 use crate::engine::rumor::batches;
 use crate::engine::rumor::policy::rumor_room;
 use crate::engine::rumor::push::{self, Span};
@@ -21,18 +20,14 @@ pub(super) enum Route {
     Stream,
     /// Only the sequence number is sent, and members pull the entries at their own pace.
     Announcement,
-    /// Anti-entropy transfers the latest version of each key.
-    Sync,
 }
 
 /// The point at which a route is chosen.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Stage {
-    /// The owner has had to delay the entries.
-    Delayed,
-    /// The owner sends a segment. `is_bulk`: members are pulling the neighboring entries.
-    /// `may_wait`: its latency does not matter, and other owners are about to write too.
-    Owner { is_bulk: bool, may_wait: bool },
+    /// The owner sends a segment. `may_wait`: its latency does not matter, and other owners are
+    /// about to write too.
+    Owner { may_wait: bool },
     /// A relay forwards a segment that exceeds a datagram.
     Relay,
     /// A segment that exceeds a datagram is sent to this member, which may need a slower route.
@@ -42,6 +37,8 @@ pub(super) enum Stage {
 /// Returns the route for `span`. The first matching rule applies.
 pub(super) fn choose(cx: &Context, span: Span, stage: Stage) -> Route {
     let fits_datagram = span.bytes <= rumor_room(cx);
+    // A batch saves packets only if it has room for a second segment.
+    let is_small = span.bytes <= rumor_room(cx) / 2;
     match stage {
         Stage::Hop(peer) if !push::is_keeping_up(cx, peer) => Route::Announcement,
         Stage::Hop(peer) if push::accepts_fragments(cx, peer, span) => Route::Fragments,
@@ -49,15 +46,11 @@ pub(super) fn choose(cx: &Context, span: Span, stage: Stage) -> Route {
             Route::Stream
         }
         Stage::Hop(_) => Route::Announcement,
-        Stage::Delayed if span.bytes >= WAITING_BYTES_MAX => Route::Sync,
-        Stage::Owner { may_wait, .. } if fits_datagram && (may_wait || batches::are_on(cx)) => {
-            Route::Batch
-        }
+        Stage::Owner { may_wait } if is_small && (may_wait || batches::are_on(cx)) => Route::Batch,
         Stage::Owner { .. } if fits_datagram => Route::Datagram,
-        Stage::Owner { is_bulk: true, .. } => Route::Announcement,
         // A narrow tree may overdraw a window that has any room left, because its members would
         // request the same bytes one RTT later.
-        _ if cx.pushes.available() == 0 => Route::Announcement,
+        _ if !push::has_room(cx) => Route::Announcement,
         _ if span.bytes <= push::SEGMENT_MAX => Route::Fragments,
         _ => Route::Stream,
     }

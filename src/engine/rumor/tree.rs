@@ -8,11 +8,8 @@ use rand::Rng;
 use crate::engine::context::Context;
 use crate::engine::members::ring::Ring;
 use crate::engine::members::zones::ZoneId;
+use crate::engine::pace::controller::TREE_FANOUT;
 use crate::model::{LifeId, RingRange};
-
-/// Minimum number of parts into which a hop splits its range. With more, the tree is flatter and
-/// faster, and the burst of each hop larger. With 4, five hops reach 1,000 members.
-pub(in crate::engine) const TREE_FANOUT: usize = 4;
 
 /// Maximum number of members among which an established one is searched. It bounds the work for
 /// each part while all are new, and nearly always finds one if a tenth of them are established.

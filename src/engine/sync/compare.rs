@@ -208,12 +208,13 @@ fn commit(cx: &mut Context, (sender, relation): (LifeId, Relation), row: &Digest
     }
     if row.nonce == cx.me() && relation != Relation::Observer {
         cx.times.note_acknowledged(cx.now, row.held.watermark);
+        cx.pace.note_ack(cx.now, sender, row.held.end());
     }
     let is_tracked = cx.members.tracked.contains_key(&row.nonce);
     // Skip owners without any entries, here and at the peer.
     let is_empty = row.held == Held::default()
         && cx.members.get(row.nonce).is_none_or(|m| *m.log.held() == row.held);
-    cx.pushes.on_row(cx.now, sender, row.nonce, &row.held);
+    cx.pushes.on_row(cx.now, &mut cx.pace.controller.uplink, (sender, row.nonce), &row.held);
     let now = cx.now;
     let Some(member) = cx.members.get_mut(sender) else { return };
     let recent = member.peer.recent_mut();

@@ -15,7 +15,7 @@ use crate::engine::log::serve::{Piece, Receiver};
 use crate::engine::members::distance::RTT_UNMEASURED;
 use crate::engine::members::member::Member;
 use crate::engine::members::peer::{InFlight, LargeLost, PeerRecent};
-use crate::engine::pace::budgets::push::QUEUE_DELAY_MAX;
+use crate::engine::pace::controller::QUEUE_DELAY_MAX;
 use crate::engine::pace::timeouts::{REQUEST_MIN, Wait};
 use crate::engine::sync::passes::Passes;
 use crate::model::{Held, LifeId};

@@ -235,3 +235,16 @@ fn fast_writer_does_not_flood_a_slow_member() {
         figures.below("dropped datagrams", world.traffic.lost, 1);
     });
 }
+
+/// 19 copies of each write would need 150 Mbit/s, so the writer must use relays.
+#[test]
+#[ignore = "slow"]
+fn writer_with_a_narrow_uplink_uses_relays() {
+    figures::check(3, |seed, figures| {
+        let mut world = network(seed, 20, LAN);
+        world.net.uplink = Some(Uplink { rate: 12.5e6, queue: 20 * MS });
+        let load = Load { writers: 1, size: 1000, rate: 1000 };
+        load.run(&mut world, SECOND / 2);
+        figures.below("p50", load.run(&mut world, SECOND / 2).p50, 3 * MS);
+    });
+}

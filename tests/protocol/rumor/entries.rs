@@ -51,19 +51,6 @@ fn quiet_owner_sends_a_small_entry_to_each_member_of_a_small_cluster() {
     }
 }
 
-#[test]
-fn busy_owner_uses_the_tree() {
-    let mut world = at_rest(0, Network::default(), 20);
-    let (before, value) = (world.nodes[0].metric("frames_sent_rumor"), noise(0, 700));
-    for n in 0..100 {
-        world.set(0, &format!("k{n}"), &value, None);
-        world.run(MS);
-    }
-    let hops = world.nodes[0].metric("frames_sent_rumor") - before;
-    assert!((400..1200).contains(&hops), "{hops}");
-    converge(&mut world, 0, 10 * SECOND);
-}
-
 /// The burst is too much for rumors, and its end comes after the flood has begun.
 #[test]
 fn short_burst_waits_for_no_long_cut_and_no_gossip_interval() {

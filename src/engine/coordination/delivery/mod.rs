@@ -20,7 +20,7 @@ use crate::collections::hash::HashSet;
 use crate::engine::context::Context;
 use crate::engine::coordination::confirmation::{self, Confirmation, names};
 use crate::engine::members::member::Member;
-use crate::engine::rumor::tree::TREE_FANOUT;
+use crate::engine::pace::controller::TREE_FANOUT;
 use crate::engine::timers::Timer;
 use crate::error::{Error, Result, Status, shown};
 use crate::model::keys::SHARED_PREFIX;

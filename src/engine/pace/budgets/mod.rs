@@ -3,6 +3,5 @@
 //! A budget only counts. [`crate::engine::context`] and the receiving rooms ask it before they act.
 //! No frames and no timers.
 
-pub(in crate::engine) mod push;
 pub(in crate::engine) mod reply;
 pub(in crate::engine) mod work;

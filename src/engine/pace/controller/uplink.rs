@@ -6,7 +6,7 @@
 
 use std::time::Duration;
 
-use crate::engine::pace::timeouts::REQUEST_MIN;
+use crate::engine::pace::timeouts::{HOP_MIN, REQUEST_MIN};
 use crate::time::Time;
 
 /// Queueing delay that counts as congestion. A busy scheduler explains a shorter delay.
@@ -23,26 +23,52 @@ const WINDOW_MIN: usize = 16 << 10;
 const SAMPLES: usize = 9;
 
 /// Factor by which a queue may have grown since it delayed the last acknowledgements.
-pub(in crate::engine) const QUEUE_GROWTH: u32 = 3;
+const QUEUE_GROWTH: u32 = 3;
+
+/// Cap on the allowance for queues. Few links queue packets for longer.
+const QUEUE_TIME_MAX: Duration = Duration::from_secs(1);
 
 /// Estimates the window from the delays of acknowledgements.
 #[derive(Debug)]
-pub(in crate::engine) struct PushWindow {
+pub(in crate::engine) struct Uplink {
+    /// The window, and the bytes that count against it.
     bytes: usize,
+    in_flight: usize,
     samples: Vec<usize>,
     /// The delays of the last acknowledgements, and the time of the latest.
     delays: ([Duration; 3], Time),
 }
 
-impl Default for PushWindow {
-    fn default() -> PushWindow {
-        PushWindow { bytes: WINDOW_MAX, samples: Vec::new(), delays: Default::default() }
+impl Default for Uplink {
+    fn default() -> Uplink {
+        Uplink { bytes: WINDOW_MAX, in_flight: 0, samples: Vec::new(), delays: Default::default() }
     }
 }
 
-impl PushWindow {
-    pub(in crate::engine) fn bytes(&self) -> usize {
-        self.bytes
+impl Uplink {
+    /// The unused bytes of the window.
+    pub(in crate::engine) fn available(&self) -> usize {
+        self.bytes.saturating_sub(self.in_flight)
+    }
+
+    pub(in crate::engine) fn in_flight(&self) -> usize {
+        self.in_flight
+    }
+
+    /// Charges a push to the window.
+    pub(in crate::engine) fn charge(&mut self, bytes: usize) {
+        self.in_flight += bytes;
+    }
+
+    /// Returns the bytes of a push that was acknowledged or given up.
+    pub(in crate::engine) fn release(&mut self, bytes: usize) {
+        debug_assert!(bytes <= self.in_flight, "only charged bytes are released");
+        self.in_flight = self.in_flight.saturating_sub(bytes);
+    }
+
+    /// Whether acknowledgements show a standing queue.
+    pub(in crate::engine) fn is_queueing(&self, now: Time) -> bool {
+        self.queue_allowance(now) >= HOP_MIN * QUEUE_GROWTH
     }
 
     /// Time to allow for the queue of this node's link. Retransmitting sooner would lengthen it.
@@ -50,10 +76,10 @@ impl PushWindow {
     pub(in crate::engine) fn queue_allowance(&self, now: Time) -> Duration {
         let (delays, at) = self.delays;
         let allowance = delays.into_iter().min().unwrap_or_default() * QUEUE_GROWTH;
-        if now < at + allowance { allowance } else { Duration::ZERO }
+        if now < at + allowance { allowance.min(QUEUE_TIME_MAX) } else { Duration::ZERO }
     }
 
-    /// Like [`PushWindow::add_sample`], for a push that has arrived.
+    /// Like [`Uplink::add_sample`], for a push that has arrived.
     pub(in crate::engine) fn on_ack(&mut self, now: Time, queued: usize, delay: Duration) {
         let [_, second, third] = self.delays.0;
         self.delays = ([second, third, delay], now);

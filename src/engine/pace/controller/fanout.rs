@@ -7,7 +7,9 @@
 
 use std::time::Duration;
 
-use crate::engine::rumor::tree::TREE_FANOUT;
+/// Minimum number of parts into which a hop splits its range. With more, the tree is flatter and
+/// faster, and the burst of each hop larger. With 4, five hops reach 1,000 members.
+pub(in crate::engine) const TREE_FANOUT: usize = 4;
 
 /// Time in seconds for a relay to wake up and handle a rumor.
 const WAKEUP: f64 = 100e-6;
