@@ -204,7 +204,7 @@ counters! {
         rumors_started = "started": "Rumors of this node's entries sent",
         rumors_repeated = "repeated": "Rumors retransmitted to members that did not acknowledge \
                                        them",
-        rumors_held_back = "held_back": "Rumors delayed by their rate limit, or left to the gossip \
+        rumors_held_back = "held_back": "Rumors delayed by flow control, or left to the gossip \
             interval",
     }
     family Family::new("connects", "result", "TCP probes of unresponsive members") => {

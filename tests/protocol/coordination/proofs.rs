@@ -71,7 +71,7 @@ fn member_stays_a_holder_of_an_entry_that_its_journal_cuts_off() {
         world.run(100 * MS);
         world.net.loss = 1.0;
         set(&mut world, "missing", b"v");
-        world.run(2 * MS);
+        // At once, because a later write would wait for the retransmission.
         world.net.loss = 0.0;
         world.append(0, 1, 8);
         let is_empty =

@@ -189,6 +189,8 @@ fn reset_is_not_served_by_member_behind_floor() {
         world.set(owner, &format!("later{i}"), &value, None);
     }
     world.set(owner, "over", b"", None);
+    // Between two flushes of the write backlog, the key would leave no tombstone.
+    world.run(200 * MS);
     world.delete(owner, "over");
     world.run(2500 * MS);
     assert!(world.nodes[owner].metric("tombstone_collections") > 0);
