@@ -7,6 +7,7 @@ releases that have them get the calls for owners, leaders, the roster, shared va
 
 import ctypes
 import hashlib
+import itertools
 import json
 import random
 import sys
@@ -36,6 +37,23 @@ def set_bytes(key, size, is_compressible):
     value = (noise.randbytes(50) * size)[:size] if is_compressible else noise.randbytes(size)
     node.set(key, value)
     return shown(value)
+
+
+def write_steadily(size):
+    """Overwrites 100 keys in turn with increasing numbers, about 1,000 times a second."""
+
+    def run():
+        for number in itertools.count():
+            node.set(f"steady/{number % 100}", f"{number:0{size}}")
+            time.sleep(0.001)
+
+    threading.Thread(target=run, daemon=True).start()
+
+
+def steady_numbers(member):
+    """The lowest and the highest number that this node has of a steady writer."""
+    numbers = [int(each.value) for each in node.entries("steady/") if each.member == member]
+    return [min(numbers), max(numbers)] if len(numbers) == 100 else [-1, -1]
 
 
 def journal(member, after):
@@ -122,9 +140,11 @@ CALLS = {
     "serve": serve,
     "set_bytes": set_bytes,
     "stand": stand,
+    "steady_numbers": steady_numbers,
     "tags": lambda: {each.id: each.tags for each in node.members()},
     "term": lambda: leads[-1].term if leads and leads[-1].left else 0,
     "topology": lambda: node.topology().hash,
+    "write_steadily": write_steadily,
 }
 
 for line in sys.stdin:
