@@ -9,6 +9,9 @@ fn main() {
             println!("cargo:rustc-cdylib-link-arg=-Wl,-soname,libcluster_gossip.so.1");
             // Threads of the library may outlive a dlclose: their code must stay mapped.
             println!("cargo:rustc-cdylib-link-arg=-Wl,-z,nodelete");
+            // Some exports call others. With two copies in one process, the dynamic linker would
+            // bind those calls to the first copy, where the same handle means another node.
+            println!("cargo:rustc-cdylib-link-arg=-Wl,-Bsymbolic");
         }
         Ok("macos") => {
             // By default it would be the path at which the library was built.
