@@ -43,16 +43,23 @@ set(_cluster_gossip_built "${CMAKE_CURRENT_BINARY_DIR}/cargo/release")
 set(_cluster_gossip_include "${CMAKE_CURRENT_SOURCE_DIR}/include"
   "${CMAKE_CURRENT_SOURCE_DIR}/bindings/cpp")
 set(_cluster_gossip_shared "${_cluster_gossip_built}/${_cluster_gossip_versioned}")
-set(_cluster_gossip_static "${_cluster_gossip_built}/libcluster_gossip.a")
+set(_cluster_gossip_static "${CMAKE_CURRENT_BINARY_DIR}/libcluster_gossip.a")
 
 # Runs at each build, because cargo knows what has changed.
 add_custom_target(cluster_gossip_cargo
   COMMAND "${CLUSTER_GOSSIP_CARGO}" build --release --locked --package cluster-gossip-capi
     --target-dir "${CMAKE_CURRENT_BINARY_DIR}/cargo"
   COMMAND "${CMAKE_COMMAND}" -E create_symlink ${_cluster_gossip_file} "${_cluster_gossip_shared}"
-  BYPRODUCTS "${_cluster_gossip_shared}" "${_cluster_gossip_static}"
+  BYPRODUCTS "${_cluster_gossip_shared}" "${_cluster_gossip_built}/libcluster_gossip.a"
   WORKING_DIRECTORY "${CMAKE_CURRENT_SOURCE_DIR}"
   VERBATIM USES_TERMINAL)
+add_custom_command(OUTPUT "${_cluster_gossip_static}"
+  COMMAND "${CMAKE_COMMAND}" -E copy "${_cluster_gossip_built}/libcluster_gossip.a"
+    "${_cluster_gossip_static}"
+  COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/bindings/c/hide-symbols.sh" "${_cluster_gossip_static}"
+  DEPENDS cluster_gossip_cargo "${_cluster_gossip_built}/libcluster_gossip.a"
+  VERBATIM)
+add_custom_target(cluster_gossip_archive DEPENDS "${_cluster_gossip_static}")
 
 add_library(cluster_gossip::cluster_gossip SHARED IMPORTED GLOBAL)
 set_target_properties(cluster_gossip::cluster_gossip PROPERTIES
@@ -65,7 +72,7 @@ set_target_properties(cluster_gossip::static PROPERTIES
   INTERFACE_INCLUDE_DIRECTORIES "${_cluster_gossip_include}"
   INTERFACE_LINK_LIBRARIES "${_cluster_gossip_system}")
 add_dependencies(cluster_gossip::cluster_gossip cluster_gossip_cargo)
-add_dependencies(cluster_gossip::static cluster_gossip_cargo)
+add_dependencies(cluster_gossip::static cluster_gossip_archive)
 
 if(CMAKE_SOURCE_DIR STREQUAL CMAKE_CURRENT_SOURCE_DIR)
   add_custom_target(cluster_gossip_all ALL DEPENDS cluster_gossip_cargo)

@@ -75,6 +75,7 @@ def build(platform: Platform) -> None:
         shutil.copy(made / "libcluster_gossip.dll.a", platform.folder)
         remove_bitcode(static, platform.binutils + "ar")
     run(strip, "-S", static)
+    run("bindings/c/hide-symbols.sh", static, BINUTILS=platform.binutils)
     if platform.is_macos and not IS_MAC:
         macho.link(platform, header_functions())
 

@@ -61,6 +61,7 @@ if command -v "${STRIP:-strip}" >/dev/null; then
 else
     echo "$0: there is no ${STRIP:-strip}, so the libraries keep their debug information" >&2
 fi
+[ ! -f "$static" ] || "$root/bindings/c/hide-symbols.sh" "$to$libdir/libcluster_gossip.a"
 # Programs load the library by its SONAME. The linker looks for the plain name.
 ln -sf "$file" "$to$libdir/$soname"
 ln -sf "$soname" "$to$libdir/$plain"

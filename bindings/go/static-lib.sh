@@ -10,6 +10,7 @@ library=${1:-$root/target/release/libcluster_gossip.a}
 to=$here/lib/libcluster_gossip_$(go env GOOS)_$(go env GOARCH).a
 # Remove the debug information. It is most of the library, and Go programs are linked without it.
 strip -S -o "$to.$$" "$library"
+"$root/bindings/c/hide-symbols.sh" "$to.$$"
 mv "$to.$$" "$to"
 cp "$root/include/cluster_gossip.h" "$here/lib/"
 # Go's caches of builds and test results ignore these two files, but not a source file.

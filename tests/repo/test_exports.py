@@ -131,3 +131,17 @@ def test_library_exports_exactly_the_functions_of_the_header():
         )
         == FUNCTIONS
     )
+
+
+def test_no_export_calls_another_through_the_dynamic_linker():
+    library = os.environ.get("CLUSTER_GOSSIP_LIBRARY", ROOT / "target/release/libcluster_gossip.so")
+    relocations = subprocess.check_output(["readelf", "-rW", library], text=True)
+    assert "malloc" in relocations
+    assert not NAME.findall(relocations)
+
+
+def test_installed_archive_exports_exactly_the_functions_of_the_header(tmp_path):
+    subprocess.run([ROOT / "bindings/cpp/install.sh", tmp_path], check=True)
+    command = ["nm", "--extern-only", "--defined-only", tmp_path / "lib/libcluster_gossip.a"]
+    rows = map(str.split, subprocess.check_output(command, text=True).splitlines())
+    assert {row[2] for row in rows if len(row) == 3} == FUNCTIONS
