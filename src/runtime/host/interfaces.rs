@@ -25,6 +25,16 @@ pub(crate) fn addresses() -> Vec<HostAddress> {
     get_if_addrs().unwrap_or_default().iter().map(HostAddress::new).collect()
 }
 
+/// Why the system does not list the addresses, as a clause for an error.
+pub(crate) fn failure() -> Option<String> {
+    let error = get_if_addrs().err()?;
+    let remedy = match cfg!(target_os = "linux") {
+        true => "; allow netlink sockets, in systemd with AF_NETLINK in RestrictAddressFamilies",
+        false => "",
+    };
+    Some(format!("this host's addresses cannot be listed: {error}{remedy}"))
+}
+
 /// The number of the interface with this name or number.
 pub(crate) fn scope(name: &str, host: &[HostAddress]) -> Option<u32> {
     let named = host.iter().find(|a| a.interface == name).map(|a| a.index);

@@ -4,7 +4,7 @@
 use std::net::{IpAddr, SocketAddr, SocketAddrV6};
 
 use crate::config::address::Host;
-use crate::runtime::host::interfaces::HostAddress;
+use crate::runtime::host::interfaces::{self, HostAddress};
 use crate::runtime::net::choose::{is_link_local, is_on_loopback};
 
 /// Maximum number of this host's addresses in an error, which must fit the buffer of a C caller.
@@ -62,7 +62,7 @@ pub(crate) fn listed(host: &[HostAddress]) -> String {
     let shown: Vec<String> =
         shown.map(|a| format!("{}/{} ({})", a.ip, a.prefix, a.interface)).collect();
     match all.len() - shown.len() {
-        _ if all.is_empty() => "this host has no address".into(),
+        _ if all.is_empty() => interfaces::failure().unwrap_or("this host has no address".into()),
         0 => format!("this host has {}", shown.join(", ")),
         more => format!("this host has {} and {more} more", shown.join(", ")),
     }

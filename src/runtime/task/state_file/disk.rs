@@ -62,11 +62,31 @@ pub(crate) fn copy_owner(former: &fs::Metadata, file: &File) {
     #[cfg(unix)]
     {
         use std::os::unix::fs::{MetadataExt, fchown};
+        let Ok(created) = file.metadata() else { return };
+        let keeps_user = created.uid() == former.uid();
         // File watchers report even a call that changes nothing.
-        if !file.metadata().is_ok_and(|it| it.uid() == former.uid() && it.gid() == former.gid()) {
+        if keeps_user && created.gid() == former.gid() {
+            return;
+        }
+        // A seccomp filter such as systemd's `~@privileged` kills the process for the attempt.
+        let status = fs::read_to_string("/proc/self/status").ok();
+        if status.is_none_or(|status| may_chown(&status, keeps_user, former.gid())) {
             let _ = fchown(file, Some(former.uid()), Some(former.gid()));
         }
     }
+}
+
+/// Whether a Linux process with this `/proc/PID/status` may give its own file to `group`, and to
+/// another user unless `keeps_user`.
+#[cfg(unix)]
+fn may_chown(status: &str, keeps_user: bool, group: u32) -> bool {
+    const CAP_CHOWN: u64 = 1;
+    let field = |name| status.lines().find_map(|line| line.strip_prefix(name)).unwrap_or("").trim();
+    let is_privileged =
+        u64::from_str_radix(field("CapEff:"), 16).map_or(true, |all| all & CAP_CHOWN != 0);
+    let mut groups =
+        ["Gid:", "Groups:"].into_iter().flat_map(|name| field(name).split_whitespace());
+    is_privileged || keeps_user && groups.any(|own| own.parse() == Ok(group))
 }
 
 /// Makes a rename to the absolute `path` survive a power failure, if the file system supports that.
@@ -101,6 +121,14 @@ mod tests {
     use std::os::unix::fs::{MetadataExt, chown};
 
     use super::*;
+
+    #[test]
+    fn chown_needs_the_capability_or_a_group_of_the_process() {
+        let status = |all| format!("Gid:\t7\t7\t7\t7\nGroups:\t20 30 \nCapEff:\t{all:016x}\n");
+        assert!(may_chown(&status(0x1ff), false, 99));
+        assert!(may_chown(&status(0), true, 7) && may_chown(&status(0), true, 30));
+        assert!(!may_chown(&status(0x1fe), true, 99) && !may_chown(&status(0), false, 30));
+    }
 
     #[test]
     fn replace_keeps_the_owner() {
