@@ -24,6 +24,10 @@ use crate::wire::proto::cluster::{ActorStatistics, MemberHeartbeat};
 /// which a heartbeat expires, and long enough not to fill the log.
 const RETRY_DELAY: Duration = Duration::from_secs(1);
 
+/// Time for which a changed statistic waits for others. Applications set several in a row, and all
+/// but the first would otherwise wait for a whole `heartbeat_interval`.
+const SETTLE_TIME: Duration = Duration::from_millis(100);
+
 /// When the heartbeat was published last, and which heartbeats of others have expired.
 #[derive(Debug)]
 pub(crate) struct Heartbeat {
@@ -44,14 +48,15 @@ impl Heartbeat {
     /// Schedules a heartbeat if the host has changed its statistics.
     pub(crate) fn on_changed(&mut self, cx: &mut Context) {
         if cx.timers.get(Timer::Heartbeat) == Time::NEVER && cx.store.statistics.has_changed() {
-            self.schedule(cx);
+            self.schedule(cx, SETTLE_TIME.min(cx.settings.heartbeat_interval));
         }
     }
 
-    /// Publishes as soon as the interval allows.
-    fn schedule(&mut self, cx: &mut Context) {
-        let earliest = self.last.map_or(cx.now, |last| last + cx.settings.heartbeat_interval);
-        cx.timers.set(Timer::Heartbeat, earliest.max(cx.now));
+    /// Publishes after `delay`, or as soon after that as the interval allows.
+    fn schedule(&mut self, cx: &mut Context, delay: Duration) {
+        let allowed = self.last.map_or(cx.now, |last| last + cx.settings.heartbeat_interval);
+        let earliest = allowed.max(cx.now + delay);
+        cx.timers.set(Timer::Heartbeat, earliest);
         if earliest <= cx.now {
             self.on_timeout(cx);
         }
@@ -116,7 +121,7 @@ impl Heartbeat {
     pub(crate) fn on_settings(&mut self, cx: &mut Context) {
         let is_periodic = !cx.settings.heartbeat_expiration.is_zero();
         if is_periodic || cx.timers.get(Timer::Heartbeat) != Time::NEVER {
-            self.schedule(cx);
+            self.schedule(cx, Duration::ZERO);
         }
     }
 }

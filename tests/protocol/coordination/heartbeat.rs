@@ -50,6 +50,24 @@ fn changed_statistics_are_published_at_interval() {
 }
 
 #[test]
+fn statistics_that_are_set_in_a_row_appear_together() {
+    let mut world = at_rest(1, Network::default(), 5);
+    for round in 1..=2 {
+        for name in ["carts", "orders", "users"] {
+            world.nodes[2].store.set_statistic(name, Some(round)).unwrap();
+            world.call(2, |engine, now| engine.handle_dirty(now));
+            world.run(5 * MS);
+        }
+        world.run(200 * MS);
+        let view = world.nodes[4].store.get(world.now, Some("m2"), key::HEARTBEAT, false);
+        let beat = MemberHeartbeat::decode(view[0].entry.value()).unwrap();
+        let counts: Vec<_> = beat.actor_statistics.unwrap().actor_count.into_values().collect();
+        assert_eq!(counts, [round; 3]);
+        world.run(30 * SECOND);
+    }
+}
+
+#[test]
 fn missing_heartbeat_bans_and_next_one_unbans() {
     let mut world = World::new(1, Network::default());
     for i in 0..5 {
