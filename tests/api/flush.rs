@@ -104,7 +104,7 @@ fn append_that_finds_no_cluster_is_reported() {
 
 #[test]
 #[cfg(any(target_os = "linux", target_os = "macos"))]
-fn last_holder_warns_on_standard_error_only_at_exit() {
+fn last_holder_warns_once_on_standard_error_at_close_or_exit() {
     let errors = alone_with(&[], || {
         let [closed, open] = ["closed", "open"].map(|id| open(&[("id", id)]));
         for node in [&closed, &open] {
@@ -115,6 +115,8 @@ fn last_holder_warns_on_standard_error_only_at_exit() {
         std::mem::forget(open);
     });
     let Some(errors) = errors else { return };
-    assert!(errors.contains("\"open\" left: this node is the last member"), "{errors}");
-    assert!(!errors.contains("\"closed\""), "{errors}");
+    for id in ["closed", "open"] {
+        let warning = format!("{id:?} left: this node is the last member");
+        assert_eq!(errors.matches(&warning).count(), 1, "{errors}");
+    }
 }

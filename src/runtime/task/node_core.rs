@@ -535,7 +535,6 @@ impl Shared {
     }
 
     /// Writes the last holder's warning to standard error if the application did not receive it.
-    /// Only for exits, because tests deliberately close nodes with shared values all the time.
     pub(crate) fn report_last_holder(&self) {
         self.store.warn_if_last_holder();
         if let Some(why) = self.store.take_last_holder_warning() {

@@ -120,6 +120,7 @@ impl Node {
             return Err(Status::WouldDeadlock.into());
         };
         self.shared().close();
+        self.shared().report_last_holder();
         Ok(())
     }
 
