@@ -616,3 +616,12 @@ def test_async_wait_ends_when_the_node_is_closed(node: Node) -> None:
             await asyncio.wait_for(waiting, PATIENCE)
 
     asyncio.run(main())
+
+
+def test_with_block_ends_a_subscription(node):
+    called = threading.Event()
+    with node.on_change(lambda _: called.set(), key="k") as subscription:
+        node.set("k", 1)
+        assert called.wait(60)
+        assert subscription.active
+    assert not subscription.active

@@ -65,8 +65,8 @@ def check_callback(callback: object, async_method: str = "changes_async") -> Non
 class Subscription(Unique):
     """A subscription with a callback, made by :meth:`Node.on_change`.
 
-    Ends with :meth:`unsubscribe`, or when the node is closed. The node stays open until then, also
-    if nothing else refers to it.
+    Ends with :meth:`unsubscribe`, at the end of a ``with`` block, or when the node is closed. The
+    node stays open until then, also if nothing else refers to it.
     """
 
     def __init__(
@@ -101,6 +101,12 @@ class Subscription(Unique):
             # Ignore the status: the subscription may have ended with its node or an earlier call.
             self._dispatcher.queue.library.gossip_unsubscribe(self._native_id)
         self._end(wait)
+
+    def __enter__(self) -> Subscription:  # noqa: PYI034 (Python 3.8 has no Self)
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.unsubscribe()
 
     def _end(self, wait: bool) -> None:
         """Ends the calls of the callback, once the native subscription has ended."""
