@@ -151,11 +151,13 @@ protoactor() {
         exit 1
     }
     assembly "$out" "$name" "${net[@]}" "-r:$out/ClusterGossip.dll" "-r:$google" -langversion:9.0 \
-        bindings/csharp/ClusterGossip.Protobuf/StableBytes.cs
+        bindings/csharp/ClusterGossip.Protobuf/{StableBytes,StoredMessage}.cs
     assembly "$out" ClusterGossip.Protobuf "${net[@]}" "-r:$out/ClusterGossip.dll" "-r:$google"
     program "$out" "$name.Tests" \
         "$tests-protoactor $tests/Runner.cs $tests/Fixture.cs $tests/Children.cs" "${net[@]}" \
         "-r:$google" "-r:$out/$name.dll" "-r:$out/ClusterGossip.Protobuf.dll"
+    program "$out" protobuf-member tests/embedding/programs/protobuf "${net[@]}" "-r:$google" \
+        "-r:$out/ClusterGossip.Protobuf.dll"
 }
 
 (($#)) || set -- tests hosting signalr bench bench-servers demo peer guest mono standard

@@ -124,6 +124,8 @@ package clustergossip
 // #cgo nocallback shim_entry_int
 // #cgo noescape shim_entry_double
 // #cgo nocallback shim_entry_double
+// #cgo noescape shim_any_unpack
+// #cgo nocallback shim_any_unpack
 // #cgo noescape shim_append
 // #cgo nocallback shim_append
 // #cgo noescape shim_append_plain
@@ -230,6 +232,12 @@ package clustergossip
 // #cgo nocallback shim_share
 // #cgo noescape shim_share_plain
 // #cgo nocallback shim_share_plain
+// #cgo noescape shim_shared_bool
+// #cgo nocallback shim_shared_bool
+// #cgo noescape shim_shared_int
+// #cgo nocallback shim_shared_int
+// #cgo noescape shim_shared_double
+// #cgo nocallback shim_shared_double
 // #cgo noescape shim_unshare
 // #cgo nocallback shim_unshare
 // #cgo noescape shim_wait_saved
@@ -695,6 +703,14 @@ func gossip_entry_double(entry *C.gossip_entry) (float64, error) {
 	return float64(out), failure(&result)
 }
 
+// Unpacks a value whose type is itself google.protobuf.Any, because its writer has packed the
+// message twice.
+func gossip_any_unpack(value []byte, typeName string) ([]byte, error) {
+	result := C.shim_any_unpack(byteChars(value), C.size_t(len(value)), chars(typeName),
+		C.size_t(len(typeName)))
+	return takeBytes(&result)
+}
+
 // Appends an entry to a journal of this node: type URL and value as in gossip_set.
 func gossip_append(node nodeID, key string, typeURL string, value []byte,
 	keep int) (uint64, error) {
@@ -1089,6 +1105,27 @@ func gossip_share_plain(node nodeID, key string, valueKind int32, value []byte,
 	result := C.shim_share_plain(node.c(), chars(key), C.size_t(len(key)), C.int32_t(valueKind),
 		byteChars(value), C.size_t(len(value)), wholeMilliseconds(ttl), C.uint32_t(flags), &seq)
 	return uint64(seq), failure(&result)
+}
+
+// Reads a feature flag: a shared value of kind GOSSIP_VALUE_BOOL, as 0 or 1.
+func gossip_shared_bool(node nodeID, key string) (int32, error) {
+	var value C.int32_t
+	result := C.shim_shared_bool(node.c(), chars(key), C.size_t(len(key)), &value)
+	return int32(value), failure(&result)
+}
+
+// Like gossip_shared_bool, for a number that gossip_entry_int can read.
+func gossip_shared_int(node nodeID, key string) (int64, error) {
+	var value C.int64_t
+	result := C.shim_shared_int(node.c(), chars(key), C.size_t(len(key)), &value)
+	return int64(value), failure(&result)
+}
+
+// Like gossip_shared_bool, for a number that gossip_entry_double can read.
+func gossip_shared_double(node nodeID, key string) (float64, error) {
+	var value C.double
+	result := C.shim_shared_double(node.c(), chars(key), C.size_t(len(key)), &value)
+	return float64(value), failure(&result)
 }
 
 // Deletes a shared value, whoever has written it.

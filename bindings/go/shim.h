@@ -743,6 +743,23 @@ static inline shim_result shim_entry_double(const gossip_entry *entry, double *o
     return result;
 }
 
+static inline shim_result shim_any_unpack(const char *value, size_t value_len,
+    const char *type_name, size_t type_name_len)
+{
+    shim_result result = {0};
+    shim_text type_name_copy;
+    shim_text_init(&type_name_copy, type_name, type_name_len, "the type_name", &result);
+    gossip_bytes *object = NULL;
+    if (result.status == GOSSIP_OK) {
+        result.status = gossip_any_unpack(value, value_len, type_name_copy.text, &object);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
+    shim_text_free(&type_name_copy);
+    result.object = object;
+    if (object) result.data = gossip_bytes_data(object, &result.len);
+    return result;
+}
+
 static inline shim_result shim_append(gossip_node node, const char *key, size_t key_len,
     const char *type_url, size_t type_url_len, const char *value, size_t value_len, int64_t keep,
     uint64_t *position)
@@ -1406,6 +1423,39 @@ static inline shim_result shim_share_plain(gossip_node node, const char *key, si
     if (result.status == GOSSIP_OK) {
         result.status = gossip_share_plain(node, key, key_len, value_kind, value, value_len,
             (int64_t)ttl_ms, flags, seq, NULL, 0);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
+    return result;
+}
+
+static inline shim_result shim_shared_bool(gossip_node node, const char *key, size_t key_len,
+    int32_t *value)
+{
+    shim_result result = {0};
+    if (result.status == GOSSIP_OK) {
+        result.status = gossip_shared_bool(node, key, key_len, value);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
+    return result;
+}
+
+static inline shim_result shim_shared_int(gossip_node node, const char *key, size_t key_len,
+    int64_t *value)
+{
+    shim_result result = {0};
+    if (result.status == GOSSIP_OK) {
+        result.status = gossip_shared_int(node, key, key_len, value);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
+    return result;
+}
+
+static inline shim_result shim_shared_double(gossip_node node, const char *key, size_t key_len,
+    double *value)
+{
+    shim_result result = {0};
+    if (result.status == GOSSIP_OK) {
+        result.status = gossip_shared_double(node, key, key_len, value);
         if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
     }
     return result;

@@ -1,12 +1,12 @@
 //! entries
 
-use std::ffi::c_char;
+use std::ffi::{c_char, c_void};
 use std::sync::OnceLock;
 
-use super::types::{EntryViews, gossip_entries, gossip_entry, gossip_status};
+use super::types::{EntryViews, gossip_bytes, gossip_entries, gossip_entry, gossip_status};
 use crate::error::{Error, Result, Status};
 use crate::ffi::support::guard::{guard, guard_or};
-use crate::ffi::support::input::{invalid, out};
+use crate::ffi::support::input::{SETTINGS_MAX, bytes, invalid, out, text};
 use crate::ffi::support::text::{EMPTY, give, give_bytes, give_packed, put_len};
 use crate::store::entries::entry::EntryView;
 use crate::store::export::packed;
@@ -252,6 +252,30 @@ pub unsafe extern "C" fn gossip_entry_double(
 ) -> gossip_status {
     // SAFETY: as in gossip_entry_bool.
     unsafe { scalar(entry, out, |plain| plain.as_double()) }
+}
+
+/// Unpacks a value whose type is itself google.protobuf.Any, because its writer has packed the
+/// message twice. type_name is the full name that you expect, such as "shop.Order", and ends at its
+/// NUL. *out receives the encoded message; free it with gossip_bytes_free.
+///
+/// GOSSIP_ERR_WRONG_TYPE if the value is malformed, or contains another type.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn gossip_any_unpack(
+    value: *const c_void,
+    value_len: usize,
+    type_name: *const c_char,
+    out: *mut *mut gossip_bytes,
+) -> gossip_status {
+    guard(|| {
+        // SAFETY: the caller passes value_len readable bytes, a text that ends with a NUL, and a
+        // place for the result, or NULL.
+        let (place, any, name) = unsafe {
+            let name = text("type_name", type_name, SETTINGS_MAX)?;
+            (self::out(out)?, bytes("value", value, value_len)?, name)
+        };
+        place.put(gossip_bytes::new(value::unpack_any(any, name).ok_or(Status::WrongType)?));
+        Ok(())
+    })
 }
 
 /// The sequence number: starts at 1 in each life of the member and grows with each set and delete.

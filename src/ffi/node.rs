@@ -360,14 +360,14 @@ pub unsafe extern "C" fn gossip_self(
 ///
 /// GOSSIP_OK if enough members have acknowledged, or if there is no other member.
 /// GOSSIP_ERR_TIMEOUT if not, so that members may hold the node dead, or if the flush has failed;
-/// gossip_wait_explain names the reason.
+/// gossip_last_error names the reason.
 /// The departure is announced in both cases. GOSSIP_ERR_FAILED.
 #[unsafe(no_mangle)]
 pub extern "C" fn gossip_leave(node: gossip_node, timeout_ms: i32) -> gossip_status {
     guard(|| {
         let (object, timeout) = (handle::get::<NodeObject>(node.id)?, timeout(timeout_ms)?);
         let timeout = object.node.leave_after_jobs(timeout)?;
-        object.node.wait_for(Goal::Left, timeout)
+        object.node.wait_explained(Goal::Left, timeout)
     })
 }
 
@@ -438,7 +438,7 @@ pub extern "C" fn gossip_close_nowait(node: gossip_node) -> gossip_status {
 
 /// Waits until this node sees at least `alive` living members, itself included.
 ///
-/// GOSSIP_ERR_TIMEOUT (gossip_wait_explain names what is missing), GOSSIP_ERR_CLOSED (the node was
+/// GOSSIP_ERR_TIMEOUT (gossip_last_error names what is missing), GOSSIP_ERR_CLOSED (the node was
 /// closed meanwhile). At once GOSSIP_ERR_LEFT, GOSSIP_ERR_BANNED or GOSSIP_ERR_FAILED if the node
 /// is in that state.
 #[unsafe(no_mangle)]
@@ -450,7 +450,7 @@ pub extern "C" fn gossip_wait_for_members(
     guard(|| {
         handle::get::<NodeObject>(node.id)?
             .node
-            .wait_for(Goal::Members(alive), timeout(timeout_ms)?)
+            .wait_explained(Goal::Members(alive), timeout(timeout_ms)?)
     })
 }
 
@@ -461,7 +461,9 @@ pub extern "C" fn gossip_wait_for_members(
 /// An observer that has lost its server waits for the next one.
 #[unsafe(no_mangle)]
 pub extern "C" fn gossip_wait_synced(node: gossip_node, timeout_ms: i32) -> gossip_status {
-    guard(|| handle::get::<NodeObject>(node.id)?.node.wait_for(Goal::Synced, timeout(timeout_ms)?))
+    guard(|| {
+        handle::get::<NodeObject>(node.id)?.node.wait_explained(Goal::Synced, timeout(timeout_ms)?)
+    })
 }
 
 /// Explains why a wait has failed: what is missing, and what the seeds answer.

@@ -5,14 +5,15 @@ use std::ffi::{c_char, c_void};
 use super::objects::NodeObject;
 use super::state::{plain, set_options};
 use super::types::{gossip_node, gossip_status};
+use crate::Entry;
 use crate::error::Result;
 use crate::ffi::support::guard::{guard, guard_err, guard_err_quick};
 use crate::ffi::support::handle;
 use crate::ffi::support::input::{
-    SETTINGS_MAX, SHORT_TEXT_MAX, bytes, key, optional_text, sized_text, timeout,
+    SETTINGS_MAX, SHORT_TEXT_MAX, bytes, key, optional_text, out, sized_text, timeout,
 };
 use crate::runtime::api::node::Node;
-use crate::wire::value;
+use crate::wire::value::{self, Plain};
 
 /// Flag of gossip_share and gossip_share_plain: writes a default, which loses to every real write
 /// or deletion of the key, earlier or later. Does nothing if the key has a value or was deleted.
@@ -112,6 +113,72 @@ pub unsafe extern "C" fn gossip_share_plain(
             write(node, (key, key_len), seq, |n, key| share(n, key, (url, &value), ttl_ms, flags))
         })
     }
+}
+
+/// Reads a shared value into `*value` if `pick` accepts it, and warns if `pick` does not.
+///
+/// # Safety
+/// The key is as its length says, or ends with a NUL; `value` is NULL or a place for the result.
+unsafe fn read<T>(
+    node: gossip_node,
+    (key, key_len): (*const c_char, usize),
+    value: *mut T,
+    expected: &str,
+    pick: impl FnOnce(Plain<'_>) -> Option<T>,
+) -> gossip_status {
+    guard(|| {
+        let node = handle::get::<NodeObject>(node.id)?;
+        // SAFETY: as promised by the caller.
+        let (place, key) = unsafe { (out(value)?, self::key(key, key_len, false)?) };
+        let pick = |entry: &Entry| pick(value::read(entry.type_url(), entry.bytes(), false));
+        if let Some(found) = node.node.shared_as(key, expected, pick)? {
+            place.put(found);
+        }
+        Ok(())
+    })
+}
+
+/// Reads a feature flag: a shared value of kind GOSSIP_VALUE_BOOL, as 0 or 1. Set *value to your
+/// default first. Never waits for the network.
+///
+/// The call keeps the default and returns GOSSIP_OK if the key has no value, the node is not synced
+/// yet, or the value has another kind. It reports the last case like gossip_shared_reject.
+///
+/// GOSSIP_ERR_INVALID_KEY, GOSSIP_ERR_RESERVED_KEY, GOSSIP_ERR_ID_TAKEN.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn gossip_shared_bool(
+    node: gossip_node,
+    key: *const c_char,
+    key_len: usize,
+    value: *mut i32,
+) -> gossip_status {
+    let pick = |plain: Plain<'_>| if let Plain::Bool(on) = plain { Some(on.into()) } else { None };
+    // SAFETY: the caller passes a key as its length says or with a NUL, and a place or NULL.
+    unsafe { read(node, (key, key_len), value, "a boolean", pick) }
+}
+
+/// Like gossip_shared_bool, for a number that gossip_entry_int can read.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn gossip_shared_int(
+    node: gossip_node,
+    key: *const c_char,
+    key_len: usize,
+    value: *mut i64,
+) -> gossip_status {
+    // SAFETY: as in gossip_shared_bool.
+    unsafe { read(node, (key, key_len), value, "an integer", |plain| plain.as_int()) }
+}
+
+/// Like gossip_shared_bool, for a number that gossip_entry_double can read.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn gossip_shared_double(
+    node: gossip_node,
+    key: *const c_char,
+    key_len: usize,
+    value: *mut f64,
+) -> gossip_status {
+    // SAFETY: as in gossip_shared_bool.
+    unsafe { read(node, (key, key_len), value, "a number", |plain| plain.as_double()) }
 }
 
 /// Deletes a shared value, whoever has written it. *seq (may be NULL) is for gossip_wait_held.

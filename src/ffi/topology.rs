@@ -58,7 +58,7 @@ pub extern "C" fn gossip_wait_topology(
 ) -> gossip_status {
     guard(|| {
         let node = handle::get::<NodeObject>(node.id)?;
-        node.node.wait_for(Goal::Topology(version), timeout(timeout_ms)?)
+        node.node.wait_explained(Goal::Topology(version), timeout(timeout_ms)?)
     })
 }
 

@@ -32,6 +32,12 @@ pub enum Plain<'a> {
     Message,
 }
 
+/// The message in an encoded `google.protobuf.Any`, if its type has this full name.
+pub fn unpack_any(any: &[u8], name: &str) -> Option<Vec<u8>> {
+    let any: prost_types::Any = prost::Message::decode(any).ok()?;
+    (any.type_url.rsplit_once('/')?.1 == name).then_some(any.value)
+}
+
 impl Plain<'_> {
     /// The kind of value, `GOSSIP_VALUE_*` of the C header.
     pub fn kind(&self) -> i32 {

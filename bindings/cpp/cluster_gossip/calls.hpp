@@ -561,6 +561,19 @@ gossip_get_own(gossip_node node, std::string_view key) {
     return cluster_gossip::entries(c_out);
 }
 
+/// Unpacks a value whose type is itself google.protobuf.Any, because its writer has packed the
+/// message twice.
+inline result<std::string>
+gossip_any_unpack(bytes_view value, const c_string &type_name) {
+    if (auto r = ready(); !r) return r.error();
+    if (!type_name.is_valid()) return type_name.refusal("the type_name");
+    gossip_bytes *c_out{};
+    const auto status = CLUSTER_GOSSIP_C(gossip_any_unpack)(data(value), length(value),
+        type_name.get(), &c_out);
+    if (status != GOSSIP_OK) return last_error(status);
+    return take_text(c_out);
+}
+
 /// Appends an entry to a journal of this node: type URL and value as in gossip_set.
 inline result<std::uint64_t>
 gossip_append(gossip_node node, std::string_view key, const c_string &type_url, bytes_view value,
@@ -1166,6 +1179,35 @@ gossip_share_plain(gossip_node node, std::string_view key, std::int32_t value_ki
         value_kind, data(value), length(value), ttl_ms.get(), flags, &c_seq, nullptr, 0);
     if (status != GOSSIP_OK) return last_error(status);
     return c_seq;
+}
+
+/// Reads a feature flag: a shared value of kind GOSSIP_VALUE_BOOL, as 0 or 1.
+inline result<std::int32_t>
+gossip_shared_bool(gossip_node node, std::string_view key) {
+    std::int32_t c_value{};
+    const auto status = CLUSTER_GOSSIP_C(gossip_shared_bool)(node, data(key), length(key),
+        &c_value);
+    if (status != GOSSIP_OK) return last_error(status);
+    return c_value;
+}
+
+/// Like gossip_shared_bool, for a number that gossip_entry_int can read.
+inline result<std::int64_t>
+gossip_shared_int(gossip_node node, std::string_view key) {
+    std::int64_t c_value{};
+    const auto status = CLUSTER_GOSSIP_C(gossip_shared_int)(node, data(key), length(key), &c_value);
+    if (status != GOSSIP_OK) return last_error(status);
+    return c_value;
+}
+
+/// Like gossip_shared_bool, for a number that gossip_entry_double can read.
+inline result<double>
+gossip_shared_double(gossip_node node, std::string_view key) {
+    double c_value{};
+    const auto status = CLUSTER_GOSSIP_C(gossip_shared_double)(node, data(key), length(key),
+        &c_value);
+    if (status != GOSSIP_OK) return last_error(status);
+    return c_value;
 }
 
 /// Deletes a shared value, whoever has written it.

@@ -89,6 +89,7 @@
     X(gossip_entry_bool) \
     X(gossip_entry_int) \
     X(gossip_entry_double) \
+    X(gossip_any_unpack) \
     X(gossip_entry_seq) \
     X(gossip_entry_gap) \
     X(gossip_entry_generation) \
@@ -190,6 +191,9 @@
     X(gossip_abandon_leases) \
     X(gossip_share) \
     X(gossip_share_plain) \
+    X(gossip_shared_bool) \
+    X(gossip_shared_int) \
+    X(gossip_shared_double) \
     X(gossip_unshare) \
     X(gossip_wait_saved) \
     X(gossip_shared_reject) \

@@ -301,19 +301,7 @@ namespace Proto.Cluster.Gossip
             where T : IMessage, new()
         {
             message = new T();
-            if (typeUrl.Substring(typeUrl.LastIndexOf('/') + 1) != message.Descriptor.FullName)
-            {
-                return false;
-            }
-            try
-            {
-                message.MergeFrom(value);
-                return true;
-            }
-            catch (InvalidProtocolBufferException)
-            {
-                return false;
-            }
+            return StoredMessage.TryMergeInto(message, typeUrl, value);
         }
     }
 }

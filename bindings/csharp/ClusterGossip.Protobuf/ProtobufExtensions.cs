@@ -3,14 +3,14 @@ using System.Collections.Generic;
 using System.Diagnostics.CodeAnalysis;
 using ClusterGossip.Compat;
 using Google.Protobuf;
-using Google.Protobuf.Reflection;
 
 namespace ClusterGossip.Protobuf
 {
     /// <summary>Stores messages of Google.Protobuf as values of entries.</summary>
     /// <remarks>
     /// The type URL is <c>type.googleapis.com/</c> with the full name of the message, as in
-    /// Proto.Actor. Reading compares only the part after the last slash.
+    /// Proto.Actor. Reading compares only the part after the last slash. A message that was packed
+    /// into an <c>Any</c> counts as its own type, and every message can be read as <c>Any</c>.
     /// </remarks>
     public static class ProtobufExtensions
     {
@@ -130,21 +130,10 @@ namespace ClusterGossip.Protobuf
             [NotNullWhen(true)] out T? message)
             where T : class, IMessage<T>, new()
         {
-            message = null;
-            MessageDescriptor descriptor = new T().Descriptor;
-            if (typeUrl.Substring(typeUrl.LastIndexOf('/') + 1) != descriptor.FullName)
-            {
-                return false;
-            }
-            try
-            {
-                message = Parse<T>(bytes);
-                return true;
-            }
-            catch (InvalidProtocolBufferException)
-            {
-                return false;
-            }
+            T found = new T();
+            bool isValid = StoredMessage.TryMergeInto(found, typeUrl, ByteString.CopyFrom(bytes));
+            message = isValid ? found : null;
+            return message != null;
         }
 
         private static T Parse<T>(byte[] bytes)

@@ -138,7 +138,8 @@ namespace ClusterGossip
         {
             failure = null;
             if (Find(typeof(T)) is Codec codec && (codec.TypeName == Message.NameOf(typeUrl)
-                || (codec.IsJson && typeUrl == Interop.NewValue.JsonType)))
+                || (codec.IsJson && typeUrl == Interop.NewValue.JsonType)
+                || TryUnpackAny(typeUrl, codec.TypeName, ref bytes)))
             {
                 try
                 {
@@ -153,6 +154,18 @@ namespace ClusterGossip
             }
             value = default!;
             return false;
+        }
+
+        /// <summary>Replaces a nested <c>Any</c> by its content if that has this type.</summary>
+        private static bool TryUnpackAny(string typeUrl, string typeName, ref byte[] bytes)
+        {
+            if (Message.NameOf(typeUrl) != "google.protobuf.Any"
+                || Interop.TryCalls.gossip_any_unpack(bytes, typeName, out byte[] inner) != 0)
+            {
+                return false;
+            }
+            bytes = inner;
+            return true;
         }
 
         internal Codec? Find(Type type) => FindExact(type)

@@ -20,6 +20,22 @@ namespace ClusterGossip.Tests
             Check.Equal(0, node.GetMessages<Duration>("key").Count);
         }
 
+        public void EveryReaderLooksInsideANestedAny()
+        {
+            ProtobufExtensions.Register<Duration>();
+            Node node = Open();
+            Duration value = new Duration { Seconds = 5 };
+            foreach (Google.Protobuf.IMessage written in
+                new Google.Protobuf.IMessage[] { value, Any.Pack(value) })
+            {
+                node.Set("key", written);
+                Check.Equal(value, node.GetMessages<Duration>("key")[node.Id]);
+                Check.Equal(value, node.GetOwn("key").As<Duration>());
+                Check.Equal(Any.Pack(value), node.GetMessages<Any>("key")[node.Id]);
+                Check.Equal(0, node.GetMessages<Timestamp>("key").Count);
+            }
+        }
+
         public void MapsAreSortedIfTheLibraryCan()
         {
             Struct one = new Struct(), other = new Struct();

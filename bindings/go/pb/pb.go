@@ -28,37 +28,39 @@ func ValueOf(message proto.Message) (clustergossip.Message, error) {
 	if err != nil {
 		return clustergossip.Message{}, err
 	}
-	return clustergossip.Message{TypeURL: typeURLPrefix +
-		string(message.ProtoReflect().Descriptor().FullName()), Bytes: bytes}, nil
+	return clustergossip.Message{TypeURL: typeURLPrefix + nameOf(message), Bytes: bytes}, nil
 }
 
-// Is reports whether the entry's value has the type of message.
+// Is reports whether the entry's value has the type of message. A message that was packed into a
+// google.protobuf.Any counts as its own type.
 func Is(entry clustergossip.Entry, message proto.Message) bool {
-	name := string(message.ProtoReflect().Descriptor().FullName())
-	// As in Any, only the part after the last slash counts.
-	url := entry.TypeURL
-	return len(url) > len(name) && url[len(url)-len(name):] == name &&
-		url[len(url)-len(name)-1] == '/'
+	_, found := encoded(entry, nameOf(message))
+	return found
 }
 
 // Into decodes the entry's value into message. It fails with clustergossip.ErrWrongType if the
 // value has another type, and with clustergossip.ErrNotFound if the entry was deleted. Plain values
 // are messages too: a clustergossip.Text is a google.protobuf.StringValue, an Int an Int64Value.
+// Every message can be read as a google.protobuf.Any.
 func Into(entry clustergossip.Entry, message proto.Message) error {
 	if entry.Value == nil {
 		return fmt.Errorf("%q of member %q: the entry was deleted: %w", entry.Key, entry.Member,
 			clustergossip.ErrNotFound)
 	}
-	if !Is(entry, message) {
+	name := nameOf(message)
+	bytes, found := encoded(entry, name)
+	if !found && name == anyName && entry.TypeURL != "" {
+		bytes, found = packAny(entry.TypeURL, entry.Raw), true
+	}
+	if !found {
 		is := entry.TypeURL
 		if is == "" {
 			is = "plain bytes"
 		}
-		return fmt.Errorf("%q of member %q is %s, not %s: %w", entry.Key, entry.Member, is,
-			message.ProtoReflect().Descriptor().FullName(),
+		return fmt.Errorf("%q of member %q is %s, not %s: %w", entry.Key, entry.Member, is, name,
 			clustergossip.ErrWrongType)
 	}
-	if err := proto.Unmarshal(entry.Raw, message); err != nil {
+	if err := proto.Unmarshal(bytes, message); err != nil {
 		return fmt.Errorf("%q of member %q: %w", entry.Key, entry.Member, err)
 	}
 	return nil

@@ -92,6 +92,26 @@ def test_messages_are_read_as_their_type(node: Node) -> None:
             protobuf.get_state(node, "order", Order)
 
 
+def test_set_accepts_messages_and_readers_can_skip_other_types(node: Node) -> None:
+    node.set("order", Order(b"\x08\x07"))
+    assert node.get("order")[node.id].value == protobuf.pack(Order(b"\x08\x07"))
+    assert list(protobuf.get_state(node, "order", Order, skip_invalid=True)) == [node.id]
+    node.set("order", "text")
+    assert protobuf.get_state(node, "order", Order, skip_invalid=True) == {}
+    with pytest.raises(TypeError, match="a protobuf message or cluster_gossip.Any, not type"):
+        node.set("order", Order)
+
+
+def test_typed_readers_look_inside_a_nested_any(node: Node) -> None:
+    url = "type.googleapis.com/google.protobuf.Any"
+    node.set("order", cg.Any(url, b"\x0a\x0cx/shop.Order\x12\x02\x08\x07"))
+    assert protobuf.get_state(node, "order", Order)[node.id].content == b"\x08\x07"
+    for other in (b"\x0a\x0cx/shop.Other", b"\x0a\x0cx/"):
+        node.set("order", cg.Any(url, other))
+        with pytest.raises(cg.WrongTypeError, match="google.protobuf.Any, not shop.Order"):
+            protobuf.get_state(node, "order", Order)
+
+
 def test_any_with_the_type_of_json_must_be_json(node: Node) -> None:
     for write in (node.set, node.append):
         with pytest.raises(cg.InvalidArgumentError, match="JSON text is invalid at byte 1"):

@@ -1,23 +1,12 @@
 /* Reads a feature flag, and reacts when it changes. */
 #include "service.h"
 
-/* A local read. It returns 0 if the flag is missing or is not a boolean. */
-static int32_t is_on(gossip_node node, const char *key) {
-    gossip_entries *found = NULL;
-    int32_t value = 0;
-    if (gossip_get(node, NULL, key, GOSSIP_NUL, GOSSIP_GET_SHARED, &found)) return 0;
-    const gossip_entry *entry = gossip_entries_at(found, 0);
-    if (entry && gossip_entry_bool(entry, &value))
-        gossip_shared_reject(node, key, GOSSIP_NUL, gossip_entry_seq(entry), "a boolean",
-                             GOSSIP_NUL);
-    gossip_entries_free(found);
-    return value;
-}
-
 static void show(void *user, const gossip_event *event) {
     const struct service *service = user;
-    if (gossip_event_entry(event))
-        printf("checkout is %s\n", is_on(service->node, "flags/checkout") ? "on" : "off");
+    int32_t on = 0; /* the default, if the flag is missing or is not a boolean */
+    if (!gossip_event_entry(event)) return;
+    gossip_shared_bool(service->node, "flags/checkout", GOSSIP_NUL, &on); /* a local read */
+    printf("checkout is %s\n", on ? "on" : "off");
 }
 
 static gossip_status start(struct service *service) {

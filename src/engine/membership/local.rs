@@ -7,7 +7,6 @@ use crate::engine::effects::Effect;
 use crate::engine::membership::changes;
 use crate::engine::membership::{pieces, update};
 use crate::engine::pace::flood::Cut;
-use crate::engine::pace::timeouts::Wait;
 use crate::engine::timers::Timer;
 use crate::error::Result;
 use crate::model::keys::RESERVED_PREFIX;

@@ -9,6 +9,7 @@ use crate::error::{Error, Result, Status, shown};
 use crate::runtime::api::entry::Entry;
 use crate::runtime::api::node::Node;
 use crate::runtime::api::value::Value;
+use crate::wire::value;
 
 /// Part of a type URL before the full name of the message.
 const PREFIX: &str = "type.googleapis.com/";
@@ -37,7 +38,7 @@ impl From<Value> for Any {
         if let Value::Message { type_url, bytes } = value {
             return Any { type_url, value: bytes };
         }
-        let (type_url, value) = crate::wire::value::encode(value.plain());
+        let (type_url, value) = value::encode(value.plain());
         Any { type_url: type_url.into(), value }
     }
 }
@@ -50,7 +51,8 @@ impl Entry {
     }
 
     /// Decodes the value as a message. Plain values are messages too: a text is a
-    /// `google.protobuf.StringValue`. Needs the feature `messages`.
+    /// `google.protobuf.StringValue`. A message inside a nested `Any` counts too. Needs the feature
+    /// `messages`.
     ///
     /// # Errors
     /// `WrongType`: the value has another type, or is malformed. The error names both types.
@@ -59,10 +61,12 @@ impl Entry {
             let (key, member, wanted) = (shown(self.key()), self.member(), M::full_name());
             Error::new(Status::WrongType, format!("{key} of {member} is {is}, not {wanted}"))
         };
+        let decode = |bytes: &[u8]| M::decode(bytes).map_err(|e| wrong("malformed").caused_by(e));
         match self.type_url().rsplit_once('/') {
-            Some((_, name)) if name == M::full_name() => {
-                M::decode(self.bytes()).map_err(|cause| wrong("malformed").caused_by(cause))
-            }
+            Some((_, name)) if name == M::full_name() => decode(self.bytes()),
+            Some((_, name @ "google.protobuf.Any")) => decode(
+                &value::unpack_any(self.bytes(), &M::full_name()).ok_or_else(|| wrong(name))?,
+            ),
             Some((_, name)) => Err(wrong(name)),
             None => Err(wrong("plain bytes")),
         }
@@ -102,7 +106,14 @@ mod tests {
         node.set("order", Value::message(&Order { id: 7 })).unwrap();
         let state = node.get_state::<Order>("order").unwrap();
         assert_eq!(state, BTreeMap::from([(node.id().to_owned(), Order { id: 7 })]));
+        let nested = |any: Any| {
+            let type_url = format!("{PREFIX}google.protobuf.Any");
+            Value::Message { type_url, bytes: any.encode_to_vec() }
+        };
+        node.set("order", nested(Value::message(&Order { id: 7 }).into())).unwrap();
+        assert_eq!(node.get_state::<Order>("order").unwrap(), state);
         for (value, is) in [
+            (nested(Value::from("text").into()), "google.protobuf.Any"),
             (Value::from("text"), "google.protobuf.StringValue"),
             (Value::from(b"bytes"), "plain bytes"),
             (Value::Message { type_url: "x/shop.Order".into(), bytes: vec![255] }, "malformed"),

@@ -504,6 +504,17 @@ namespace ClusterGossip.Interop
         }
 
         /// <summary>
+        /// Unpacks a value whose type is itself google.protobuf.Any, because its writer has packed
+        /// the message twice.
+        /// </summary>
+        internal static byte[] gossip_any_unpack(Bytes value, string typeName)
+        {
+            int status = TryCalls.gossip_any_unpack(value, typeName, out byte[] result);
+            Errors.Check(status);
+            return result;
+        }
+
+        /// <summary>
         /// Appends an entry to a journal of this node: type URL and value as in gossip_set.
         /// </summary>
         internal static ulong gossip_append(Node node, string key, string typeUrl, Bytes value,
@@ -1020,6 +1031,36 @@ namespace ClusterGossip.Interop
                 out ulong seq);
             Errors.Check(status);
             return seq;
+        }
+
+        /// <summary>
+        /// Reads a feature flag: a shared value of kind GOSSIP_VALUE_BOOL, as 0 or 1.
+        /// </summary>
+        internal static int gossip_shared_bool(Node node, string key)
+        {
+            int status = TryCalls.gossip_shared_bool(node, key, out int value);
+            Errors.Check(status);
+            return value;
+        }
+
+        /// <summary>
+        /// Like gossip_shared_bool, for a number that gossip_entry_int can read.
+        /// </summary>
+        internal static long gossip_shared_int(Node node, string key)
+        {
+            int status = TryCalls.gossip_shared_int(node, key, out long value);
+            Errors.Check(status);
+            return value;
+        }
+
+        /// <summary>
+        /// Like gossip_shared_bool, for a number that gossip_entry_double can read.
+        /// </summary>
+        internal static double gossip_shared_double(Node node, string key)
+        {
+            int status = TryCalls.gossip_shared_double(node, key, out double value);
+            Errors.Check(status);
+            return value;
         }
 
         /// <summary>Deletes a shared value, whoever has written it.</summary>
@@ -1987,6 +2028,24 @@ namespace ClusterGossip.Interop
         }
 
         [MethodImpl(MethodImplOptions.NoInlining)]
+        internal static int gossip_any_unpack(Bytes value, string typeName, out byte[] result)
+        {
+            Arguments.RefuseNull(value.IsNull, nameof(value));
+            Scratch scratch = Scratch.Current;
+            Arguments.RefuseNull(typeName == null, nameof(typeName));
+            Bytes typeNameUtf8 = scratch.Terminated(0, typeName, "the type_name");
+            IntPtr resultRaw = default;
+            int status;
+            fixed (byte* valueAt = value, typeNameAt = typeNameUtf8)
+            {
+                status = Native.gossip_any_unpack(valueAt, (UIntPtr)(uint)value.Length,
+                    typeNameAt, &resultRaw);
+            }
+            result = status == 0 ? TakeBytes(resultRaw) : null!;
+            return status;
+        }
+
+        [MethodImpl(MethodImplOptions.NoInlining)]
         internal static int gossip_append(Node node, string key, string typeUrl, Bytes value,
             int keep, out ulong position)
         {
@@ -2734,6 +2793,60 @@ namespace ClusterGossip.Interop
             }
             GC.KeepAlive(node);
             seq = seqRaw;
+            return status;
+        }
+
+        [MethodImpl(MethodImplOptions.NoInlining)]
+        internal static int gossip_shared_bool(Node node, string key, out int value)
+        {
+            Scratch scratch = Scratch.Current;
+            Arguments.RefuseNull(key == null, nameof(key));
+            Bytes keyUtf8 = scratch.Encode(0, key, "the key", GossipStatus.InvalidKey);
+            int valueRaw = default;
+            int status;
+            fixed (byte* keyAt = keyUtf8)
+            {
+                status = Native.gossip_shared_bool(node.NativeId, keyAt,
+                    (UIntPtr)(uint)keyUtf8.Length, &valueRaw);
+            }
+            GC.KeepAlive(node);
+            value = valueRaw;
+            return status;
+        }
+
+        [MethodImpl(MethodImplOptions.NoInlining)]
+        internal static int gossip_shared_int(Node node, string key, out long value)
+        {
+            Scratch scratch = Scratch.Current;
+            Arguments.RefuseNull(key == null, nameof(key));
+            Bytes keyUtf8 = scratch.Encode(0, key, "the key", GossipStatus.InvalidKey);
+            long valueRaw = default;
+            int status;
+            fixed (byte* keyAt = keyUtf8)
+            {
+                status = Native.gossip_shared_int(node.NativeId, keyAt,
+                    (UIntPtr)(uint)keyUtf8.Length, &valueRaw);
+            }
+            GC.KeepAlive(node);
+            value = valueRaw;
+            return status;
+        }
+
+        [MethodImpl(MethodImplOptions.NoInlining)]
+        internal static int gossip_shared_double(Node node, string key, out double value)
+        {
+            Scratch scratch = Scratch.Current;
+            Arguments.RefuseNull(key == null, nameof(key));
+            Bytes keyUtf8 = scratch.Encode(0, key, "the key", GossipStatus.InvalidKey);
+            double valueRaw = default;
+            int status;
+            fixed (byte* keyAt = keyUtf8)
+            {
+                status = Native.gossip_shared_double(node.NativeId, keyAt,
+                    (UIntPtr)(uint)keyUtf8.Length, &valueRaw);
+            }
+            GC.KeepAlive(node);
+            value = valueRaw;
             return status;
         }
 

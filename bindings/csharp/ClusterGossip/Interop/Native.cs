@@ -776,6 +776,14 @@ namespace ClusterGossip.Interop
         internal static extern int gossip_entry_double(IntPtr entry, double* @out);
 
         /// <summary>
+        /// Unpacks a value whose type is itself google.protobuf.Any, because its writer has packed
+        /// the message twice.
+        /// </summary>
+        [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
+        internal static extern int gossip_any_unpack(
+            byte* value, UIntPtr valueLen, byte* typeName, IntPtr* @out);
+
+        /// <summary>
         /// The sequence number: starts at 1 in each life of the member and grows with each set and
         /// delete.
         /// </summary>
@@ -1369,6 +1377,27 @@ namespace ClusterGossip.Interop
         internal static extern int gossip_share_plain(
             ulong node, byte* key, UIntPtr keyLen, int valueKind, byte* value, UIntPtr valueLen,
             long ttlMs, uint flags, ulong* seq, byte* errbuf, UIntPtr errbufLen);
+
+        /// <summary>
+        /// Reads a feature flag: a shared value of kind GOSSIP_VALUE_BOOL, as 0 or 1.
+        /// </summary>
+        [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
+        internal static extern int gossip_shared_bool(
+            ulong node, byte* key, UIntPtr keyLen, int* value);
+
+        /// <summary>
+        /// Like gossip_shared_bool, for a number that gossip_entry_int can read.
+        /// </summary>
+        [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
+        internal static extern int gossip_shared_int(
+            ulong node, byte* key, UIntPtr keyLen, long* value);
+
+        /// <summary>
+        /// Like gossip_shared_bool, for a number that gossip_entry_double can read.
+        /// </summary>
+        [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
+        internal static extern int gossip_shared_double(
+            ulong node, byte* key, UIntPtr keyLen, double* value);
 
         /// <summary>Deletes a shared value, whoever has written it.</summary>
         [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]

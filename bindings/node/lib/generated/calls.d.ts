@@ -93,6 +93,7 @@ export declare function gossip_get_own(node: number, key: string): records.Entry
 export declare function gossip_entry_bool(entry: bigint): number;
 export declare function gossip_entry_int(entry: bigint): number;
 export declare function gossip_entry_double(entry: bigint): number;
+export declare function gossip_any_unpack(value: string | Uint8Array, typeName: string): Buffer;
 export declare function gossip_append(node: number, key: string, typeUrl: string, value: string | Uint8Array, keep: number | bigint): bigint;
 export declare function gossip_append_plain(node: number, key: string, valueKind: number | bigint, value: string | Uint8Array, keep: number | bigint): bigint;
 export declare function gossip_journal_get(node: number, member: string, key: string, after: number | bigint, max: number | bigint): records.Entry[];
@@ -180,6 +181,9 @@ export declare namespace gossip_stop_jobs {
 export declare function gossip_abandon_leases(node: number): void;
 export declare function gossip_share(node: number, key: string, typeUrl: string, value: string | Uint8Array, ttlMs: number, flags: number | bigint): bigint;
 export declare function gossip_share_plain(node: number, key: string, valueKind: number | bigint, value: string | Uint8Array, ttlMs: number, flags: number | bigint): bigint;
+export declare function gossip_shared_bool(node: number, key: string): number;
+export declare function gossip_shared_int(node: number, key: string): number;
+export declare function gossip_shared_double(node: number, key: string): number;
 export declare function gossip_unshare(node: number, key: string): bigint;
 export declare function gossip_wait_saved(node: number, timeoutMs: number): void;
 export declare namespace gossip_wait_saved {

@@ -95,6 +95,7 @@ exports.gossip_get_own = gossip_get_own;
 exports.gossip_entry_bool = gossip_entry_bool;
 exports.gossip_entry_int = gossip_entry_int;
 exports.gossip_entry_double = gossip_entry_double;
+exports.gossip_any_unpack = gossip_any_unpack;
 exports.gossip_append = gossip_append;
 exports.gossip_append_plain = gossip_append_plain;
 exports.gossip_journal_get = gossip_journal_get;
@@ -148,6 +149,9 @@ exports.gossip_stop_jobs = gossip_stop_jobs;
 exports.gossip_abandon_leases = gossip_abandon_leases;
 exports.gossip_share = gossip_share;
 exports.gossip_share_plain = gossip_share_plain;
+exports.gossip_shared_bool = gossip_shared_bool;
+exports.gossip_shared_int = gossip_shared_int;
+exports.gossip_shared_double = gossip_shared_double;
 exports.gossip_unshare = gossip_unshare;
 exports.gossip_wait_saved = gossip_wait_saved;
 exports.gossip_shared_reject = gossip_shared_reject;
@@ -303,6 +307,7 @@ const entries_free_ = declare("gossip_entries_free", "void", ["void *"]);
 const entry_bool_ = declare("gossip_entry_bool", "int32", ["void *", "void *"]);
 const entry_int_ = declare("gossip_entry_int", "int32", ["void *", "void *"]);
 const entry_double_ = declare("gossip_entry_double", "int32", ["void *", "void *"]);
+const any_unpack_ = declare("gossip_any_unpack", "int32", ["void *", "size_t", "str", "void *"]);
 const append_ = declare("gossip_append", "int32", ["uint64", "str", "size_t", "str", "void *",
     "size_t", "size_t", "void *", "void *", "size_t"]);
 const append_plain_ = declare("gossip_append_plain", "int32", ["uint64", "str", "size_t",
@@ -391,6 +396,10 @@ const share_ = declare("gossip_share", "int32", ["uint64", "str", "size_t", "str
     "size_t", "int64", "uint32", "void *", "void *", "size_t"]);
 const share_plain_ = declare("gossip_share_plain", "int32", ["uint64", "str", "size_t", "int32",
     "void *", "size_t", "int64", "uint32", "void *", "void *", "size_t"]);
+const shared_bool_ = declare("gossip_shared_bool", "int32", ["uint64", "str", "size_t", "void *"]);
+const shared_int_ = declare("gossip_shared_int", "int32", ["uint64", "str", "size_t", "void *"]);
+const shared_double_ = declare("gossip_shared_double", "int32", ["uint64", "str", "size_t",
+    "void *"]);
 const unshare_ = declare("gossip_unshare", "int32", ["uint64", "str", "size_t", "void *",
     "void *", "size_t"]);
 const wait_saved_ = declare("gossip_wait_saved", "int32", ["uint64", "int32", "void *", "size_t"]);
@@ -953,6 +962,14 @@ function gossip_entry_double(entry) {
         throw failure(status, (0, exports.gossip_last_error)(status));
     return new Float64Array(out0.buffer)[0];
 }
+function gossip_any_unpack(value, typeName) {
+    value = (0, convert_1.bytes)(value, "the value");
+    typeName = (0, convert_1.cString)(typeName, "the type_name");
+    const status = any_unpack_(value, value.byteLength, typeName, out0);
+    if (status !== 0)
+        throw failure(status, (0, exports.gossip_last_error)(status));
+    return takeBytes(out0[0]);
+}
 function gossip_append(node, key, typeUrl, value, keep) {
     key = (0, convert_1.utf8)(key, "the key");
     typeUrl = (0, convert_1.cString)(typeUrl, "the type URL");
@@ -1452,6 +1469,27 @@ function gossip_share_plain(node, key, valueKind, value, ttlMs, flags) {
     if (status !== 0)
         throw failure(status, (0, exports.gossip_last_error)(status));
     return out0[0];
+}
+function gossip_shared_bool(node, key) {
+    key = (0, convert_1.utf8)(key, "the key");
+    const status = shared_bool_(node, key, Buffer.byteLength(key), out0);
+    if (status !== 0)
+        throw failure(status, (0, exports.gossip_last_error)(status));
+    return Number(BigInt.asIntN(32, out0[0]));
+}
+function gossip_shared_int(node, key) {
+    key = (0, convert_1.utf8)(key, "the key");
+    const status = shared_int_(node, key, Buffer.byteLength(key), out0);
+    if (status !== 0)
+        throw failure(status, (0, exports.gossip_last_error)(status));
+    return Number(BigInt.asIntN(64, out0[0]));
+}
+function gossip_shared_double(node, key) {
+    key = (0, convert_1.utf8)(key, "the key");
+    const status = shared_double_(node, key, Buffer.byteLength(key), out0);
+    if (status !== 0)
+        throw failure(status, (0, exports.gossip_last_error)(status));
+    return new Float64Array(out0.buffer)[0];
 }
 function gossip_unshare(node, key) {
     key = (0, convert_1.utf8)(key, "the key");

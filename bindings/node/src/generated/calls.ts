@@ -145,6 +145,7 @@ const entries_free_ = declare("gossip_entries_free", "void", ["void *"]);
 const entry_bool_ = declare("gossip_entry_bool", "int32", ["void *", "void *"]);
 const entry_int_ = declare("gossip_entry_int", "int32", ["void *", "void *"]);
 const entry_double_ = declare("gossip_entry_double", "int32", ["void *", "void *"]);
+const any_unpack_ = declare("gossip_any_unpack", "int32", ["void *", "size_t", "str", "void *"]);
 const append_ = declare("gossip_append", "int32", ["uint64", "str", "size_t", "str", "void *",
   "size_t", "size_t", "void *", "void *", "size_t"]);
 const append_plain_ = declare("gossip_append_plain", "int32", ["uint64", "str", "size_t",
@@ -233,6 +234,10 @@ const share_ = declare("gossip_share", "int32", ["uint64", "str", "size_t", "str
   "size_t", "int64", "uint32", "void *", "void *", "size_t"]);
 const share_plain_ = declare("gossip_share_plain", "int32", ["uint64", "str", "size_t", "int32",
   "void *", "size_t", "int64", "uint32", "void *", "void *", "size_t"]);
+const shared_bool_ = declare("gossip_shared_bool", "int32", ["uint64", "str", "size_t", "void *"]);
+const shared_int_ = declare("gossip_shared_int", "int32", ["uint64", "str", "size_t", "void *"]);
+const shared_double_ = declare("gossip_shared_double", "int32", ["uint64", "str", "size_t",
+  "void *"]);
 const unshare_ = declare("gossip_unshare", "int32", ["uint64", "str", "size_t", "void *",
   "void *", "size_t"]);
 const wait_saved_ = declare("gossip_wait_saved", "int32", ["uint64", "int32", "void *", "size_t"]);
@@ -809,6 +814,14 @@ export function gossip_entry_double(entry: bigint): number {
   return new Float64Array(out0.buffer)[0]!;
 }
 
+export function gossip_any_unpack(value: string | Uint8Array, typeName: string): Buffer {
+  value = bytes(value, "the value");
+  typeName = cString(typeName, "the type_name");
+  const status: number = any_unpack_(value, value.byteLength, typeName, out0);
+  if (status !== 0) throw failure(status, gossip_last_error(status));
+  return takeBytes(out0[0]!);
+}
+
 export function gossip_append(node: number, key: string, typeUrl: string,
     value: string | Uint8Array, keep: number | bigint): bigint {
   key = utf8(key, "the key");
@@ -1363,6 +1376,27 @@ export function gossip_share_plain(node: number, key: string,
     integer(flags, 0, 2 ** 32, "the flags"), out0, null, 0);
   if (status !== 0) throw failure(status, gossip_last_error(status));
   return out0[0]!;
+}
+
+export function gossip_shared_bool(node: number, key: string): number {
+  key = utf8(key, "the key");
+  const status: number = shared_bool_(node, key, Buffer.byteLength(key), out0);
+  if (status !== 0) throw failure(status, gossip_last_error(status));
+  return Number(BigInt.asIntN(32, out0[0]!));
+}
+
+export function gossip_shared_int(node: number, key: string): number {
+  key = utf8(key, "the key");
+  const status: number = shared_int_(node, key, Buffer.byteLength(key), out0);
+  if (status !== 0) throw failure(status, gossip_last_error(status));
+  return Number(BigInt.asIntN(64, out0[0]!));
+}
+
+export function gossip_shared_double(node: number, key: string): number {
+  key = utf8(key, "the key");
+  const status: number = shared_double_(node, key, Buffer.byteLength(key), out0);
+  if (status !== 0) throw failure(status, gossip_last_error(status));
+  return new Float64Array(out0.buffer)[0]!;
 }
 
 export function gossip_unshare(node: number, key: string): bigint {

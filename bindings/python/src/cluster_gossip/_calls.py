@@ -789,6 +789,30 @@ def gossip_get_own(node: Id, key: str | bytes) -> list[Entry]:
     return _packed.entries(data)
 
 
+# Unpacks a value whose type is itself google.protobuf.Any, because its writer has packed the
+# message twice.
+def gossip_any_unpack(value: str | bytes, type_name: str) -> bytes:
+    library = load()
+    if type(value) is str:
+        value = value.encode()
+    elif type(value) is not bytes:
+        value = _marshal.c_bytes("the value", value)
+    out = ctypes.c_void_p()
+    try:
+        status = library.gossip_any_unpack(
+            value,
+            len(value),
+            _marshal.c_text("the type_name", type_name),
+            out,
+        )
+        if status:
+            raise _marshal.error(status)
+        data = _marshal.copy_bytes(library.gossip_bytes_data, out)
+    finally:
+        library.gossip_bytes_free(out)
+    return data
+
+
 # Appends an entry to a journal of this node: type URL and value as in gossip_set.
 def gossip_append(node: Id, key: str | bytes, type_url: str, value: str | bytes, keep: int) -> int:
     library = load()
@@ -1843,6 +1867,48 @@ def gossip_share_plain(
     if status:
         raise _marshal.error(status)
     return seq.value
+
+
+# Reads a feature flag: a shared value of kind GOSSIP_VALUE_BOOL, as 0 or 1.
+def gossip_shared_bool(node: Id, key: str | bytes) -> int:
+    library = load()
+    if type(key) is str:
+        key = key.encode()
+    elif type(key) is not bytes:
+        key = _marshal.c_bytes("the key", key)
+    value = ctypes.c_int32()
+    status = library.gossip_shared_bool(node, key, len(key), value)
+    if status:
+        raise _marshal.error(status)
+    return value.value
+
+
+# Like gossip_shared_bool, for a number that gossip_entry_int can read.
+def gossip_shared_int(node: Id, key: str | bytes) -> int:
+    library = load()
+    if type(key) is str:
+        key = key.encode()
+    elif type(key) is not bytes:
+        key = _marshal.c_bytes("the key", key)
+    value = ctypes.c_int64()
+    status = library.gossip_shared_int(node, key, len(key), value)
+    if status:
+        raise _marshal.error(status)
+    return value.value
+
+
+# Like gossip_shared_bool, for a number that gossip_entry_double can read.
+def gossip_shared_double(node: Id, key: str | bytes) -> float:
+    library = load()
+    if type(key) is str:
+        key = key.encode()
+    elif type(key) is not bytes:
+        key = _marshal.c_bytes("the key", key)
+    value = ctypes.c_double()
+    status = library.gossip_shared_double(node, key, len(key), value)
+    if status:
+        raise _marshal.error(status)
+    return value.value
 
 
 # Deletes a shared value, whoever has written it.

@@ -4,13 +4,23 @@ from __future__ import annotations
 
 import json
 import struct
+from typing import Any as AnyType
 from typing import Tuple
 
 from . import _constants
-from ._records import Any
+from ._records import Any, Message
+
+#: The full name of protobuf's own ``Any`` message.
+ANY_NAME = "google.protobuf.Any"
 
 _INT = struct.Struct("=q")
 _DOUBLE = struct.Struct("=d")
+
+
+def pack(message: Message) -> Any:
+    """Encodes a message as a value for :meth:`Node.set` and :meth:`Node.append`."""
+    name: str = message.DESCRIPTOR.full_name
+    return Any(f"type.googleapis.com/{name}", message.SerializeToString(deterministic=True))
 
 
 def encode(value: object) -> Tuple[int, bytes, str]:
@@ -38,7 +48,12 @@ def encode(value: object) -> Tuple[int, bytes, str]:
     if isinstance(value, (dict, list)):
         text = json.dumps(value, allow_nan=False, ensure_ascii=False, separators=(",", ":"))
         return _constants.VALUE_JSON, text.encode(), ""
+    if hasattr(type(value), "SerializeToString") and hasattr(value, "DESCRIPTOR"):
+        message: AnyType = value
+        # A value is an Any already, so packing another one would hide its type from old readers.
+        is_packed = message.DESCRIPTOR.full_name == ANY_NAME
+        return encode(Any(message.type_url, message.value) if is_packed else pack(message))
     raise TypeError(
-        "the value must be bytes, str, bool, int, float, dict, list or Any, "
-        f"not {type(value).__name__}"
+        "the value must be bytes, str, bool, int, float, dict, list, a protobuf message or "
+        f"cluster_gossip.Any, not {type(value).__name__}"
     )

@@ -244,6 +244,9 @@ FUNCTIONS: Dict[str, Tuple[Any, Tuple[Any, ...]]] = {
     # Reads a number: a value of kind GOSSIP_VALUE_DOUBLE, or of kind GOSSIP_VALUE_INT if no digit
     # is lost, because members may write 1 and 0.7 under the same key.
     "gossip_entry_double": (c_int32, (c_void_p, POINTER(c_double))),
+    # Unpacks a value whose type is itself google.protobuf.Any, because its writer has packed the
+    # message twice.
+    "gossip_any_unpack": (c_int32, (c_void_p, c_size_t, c_char_p, POINTER(c_void_p))),
     # The sequence number: starts at 1 in each life of the member and grows with each set and
     # delete.
     "gossip_entry_seq": (c_uint64, (c_void_p,)),
@@ -668,6 +671,12 @@ FUNCTIONS: Dict[str, Tuple[Any, Tuple[Any, ...]]] = {
             c_size_t,
         ),
     ),
+    # Reads a feature flag: a shared value of kind GOSSIP_VALUE_BOOL, as 0 or 1.
+    "gossip_shared_bool": (c_int32, (c_uint64, c_char_p, c_size_t, POINTER(c_int32))),
+    # Like gossip_shared_bool, for a number that gossip_entry_int can read.
+    "gossip_shared_int": (c_int32, (c_uint64, c_char_p, c_size_t, POINTER(c_int64))),
+    # Like gossip_shared_bool, for a number that gossip_entry_double can read.
+    "gossip_shared_double": (c_int32, (c_uint64, c_char_p, c_size_t, POINTER(c_double))),
     # Deletes a shared value, whoever has written it.
     "gossip_unshare": (
         c_int32,

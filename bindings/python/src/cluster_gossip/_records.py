@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import json
 from typing import Any as AnyType
-from typing import TYPE_CHECKING, Dict, List, NamedTuple, Optional, Type, TypeVar, Union
+from typing import TYPE_CHECKING, Dict, List, NamedTuple, Optional, Protocol, Type, TypeVar, Union
 
 from . import _constants, _packed_members, errors
 from ._constants import ConsensusChange, Kind, MemberStatus, NodeState, ViewChange
@@ -23,9 +23,33 @@ class Any(NamedTuple):
     value: bytes
 
 
+class Message(Protocol):
+    """What this package uses of a message class that ``protoc`` has generated."""
+
+    DESCRIPTOR: AnyType
+
+    def SerializeToString(self, *, deterministic: bool = ...) -> bytes:  # noqa: N802
+        """Returns the message as bytes."""
+        ...
+
+    def ParseFromString(self, serialized: bytes) -> int:  # noqa: N802
+        """Reads the message from bytes."""
+        ...
+
+
 #: Types of value that :meth:`Node.set` accepts. A dict or list is stored as JSON.
 Value = Union[
-    bytes, bytearray, memoryview, str, bool, int, float, Any, Dict[str, AnyType], List[AnyType]
+    bytes,
+    bytearray,
+    memoryview,
+    str,
+    bool,
+    int,
+    float,
+    Any,
+    Message,
+    Dict[str, AnyType],
+    List[AnyType],
 ]
 #: Types of value in entries and changes. None for changes without an entry, and outside of views
 #: for a deleted entry.

@@ -2,7 +2,7 @@
 
     from cluster_gossip import protobuf
 
-    protobuf.set(node, "order", Order(id=7))
+    node.set("order", Order(id=7))
     orders = protobuf.get_state(node, "order", Order)  # member id -> Order
 
 Works with the classes that ``protoc`` generates. Members in any language read the messages with
@@ -12,56 +12,50 @@ their own protobuf library.
 from __future__ import annotations
 
 from typing import Any as AnyType
-from typing import Dict, Optional, Protocol, Type, TypeVar, Union
+from typing import Dict, Optional, Type, TypeVar, Union
 
-from . import _constants, errors
+from . import _calls, _constants, errors
+from ._encoding import ANY_NAME
+from ._encoding import pack as pack
 from ._native import Key
 from ._node import Node
-from ._records import Any, Change, Entry
+from ._records import Change, Entry
+from ._records import Message as Message
 from ._times import Seconds
 
-# Part of a type URL before the full name of the message.
-_PREFIX = "type.googleapis.com/"
-
-
-class Message(Protocol):
-    """What this module uses of a generated message."""
-
-    DESCRIPTOR: AnyType
-
-    def SerializeToString(self, *, deterministic: bool = ...) -> bytes:  # noqa: N802
-        """Returns the message as bytes."""
-        ...
-
-    def ParseFromString(self, serialized: bytes) -> int:  # noqa: N802
-        """Reads the message from bytes."""
-        ...
-
-
 M = TypeVar("M", bound=Message)
-
-
-def pack(message: Message) -> Any:
-    """Encodes a message as a value for :meth:`Node.set` and :meth:`Node.append`."""
-    name: str = message.DESCRIPTOR.full_name
-    return Any(_PREFIX + name, message.SerializeToString(deterministic=True))
 
 
 def unpack(entry: Union[Entry, Change], wanted: Type[M]) -> M:
     """Decodes the value of an entry.
 
     Raises :class:`WrongTypeError`, which names both types, if the entry holds another one. Plain
-    values are messages too: a str is a ``google.protobuf.StringValue``.
+    values are messages too: a str is a ``google.protobuf.StringValue``. A message that was packed
+    into a ``google.protobuf.Any`` counts as its own type, and every message can be read as ``Any``.
     """
     message = wanted()
     name: str = message.DESCRIPTOR.full_name
-    if entry.type_url.rpartition("/")[2] != name or not entry.type_url:
+    stored = entry.type_url.rpartition("/")[2]
+    if stored and stored == name:
+        message.ParseFromString(entry.raw)
+    elif stored and name == ANY_NAME:
+        packed: AnyType = message
+        packed.type_url, packed.value = entry.type_url, entry.raw
+    elif stored == ANY_NAME and (inner := _inside_any(entry.raw, name)) is not None:
+        message.ParseFromString(inner)
+    else:
         holds = entry.type_url or "plain bytes"
         raise errors.make(
             _constants.ERR_WRONG_TYPE, f"{entry.key!r} of {entry.member} is {holds}, not {name}"
         )
-    message.ParseFromString(entry.raw)
     return message
+
+
+def _inside_any(encoded: bytes, name: str) -> Optional[bytes]:
+    try:
+        return _calls.gossip_any_unpack(encoded, name)
+    except errors.WrongTypeError:
+        return None
 
 
 def set(
@@ -71,14 +65,28 @@ def set(
     ttl: Optional[Seconds] = None,
     if_changed: bool = False,
 ) -> int:
-    """Sets one of the node's entries to a message, like :meth:`Node.set`."""
+    """Sets one of the node's entries to a message. Prefer :meth:`Node.set`.
+
+    This function packs a ``google.protobuf.Any`` a second time, which hides the message from the
+    typed readers of version 0.3 and earlier.
+    """
     return node.set(key, pack(message), ttl=ttl, if_changed=if_changed)
 
 
-def get_state(node: Node, key: Key, wanted: Type[M], *, departed: bool = False) -> Dict[str, M]:
+def get_state(
+    node: Node, key: Key, wanted: Type[M], *, departed: bool = False, skip_invalid: bool = False
+) -> Dict[str, M]:
     """Reads the messages of all members under a key, by member id.
 
-    Raises :class:`WrongTypeError`, which names both types, if a member has set another one.
+    Raises :class:`WrongTypeError`, which names both types, if a member has set another one. With
+    ``skip_invalid``, it leaves out those values, and values that cannot be decoded.
     """
-    entries = node.get(key, departed=departed)
-    return {member: unpack(entry, wanted) for member, entry in entries.items()}
+    messages = {}
+    for member, entry in node.get(key, departed=departed).items():
+        try:
+            messages[member] = unpack(entry, wanted)
+        except Exception:
+            # Each protobuf library has its own exception for malformed bytes.
+            if not skip_invalid:
+                raise
+    return messages

@@ -184,16 +184,28 @@ impl Node {
     /// # Errors
     /// Those of [`Node::get_shared`] except `NotReady`.
     pub fn shared_value<T: TryFrom<Value>>(&self, key: &str, default: T) -> Result<T> {
+        let convert = |entry: &Entry| entry.value()?.try_into().ok();
+        Ok(self.shared_as(key, std::any::type_name::<T>(), convert)?.unwrap_or(default))
+    }
+
+    /// The converted shared value, or `None` if the caller's default applies.
+    pub(crate) fn shared_as<T>(
+        &self,
+        key: &str,
+        expected: &str,
+        convert: impl FnOnce(&Entry) -> Option<T>,
+    ) -> Result<Option<T>> {
         let found = match self.get_shared(key) {
             Err(error) if error.status() == Status::NotReady => None,
             found => found?,
         };
-        let Some(entry) = found else { return Ok(default) };
-        Ok(entry.value().and_then(|value| value.try_into().ok()).unwrap_or_else(|| {
+        let Some(entry) = found else { return Ok(None) };
+        let converted = convert(&entry);
+        if converted.is_none() {
             // Fails only if the node was closed meanwhile.
-            let _ = self.reject_shared(key, entry.seq(), std::any::type_name::<T>());
-            default
-        }))
+            let _ = self.reject_shared(key, entry.seq(), expected);
+        }
+        Ok(converted)
     }
 
     /// Warns once that version `seq` of a shared value is not what the application expects.

@@ -64,11 +64,7 @@ impl Node {
         self.wait_async(Goal::Announced).await
     }
 
-    pub(in crate::runtime) fn wait_explained(
-        &self,
-        goal: Goal,
-        timeout: Option<Duration>,
-    ) -> Result<()> {
+    pub(crate) fn wait_explained(&self, goal: Goal, timeout: Option<Duration>) -> Result<()> {
         ended(goal, self.wait_watch_explained(&Watch::of(goal), false, timeout))
     }
 
@@ -77,7 +73,7 @@ impl Node {
     }
 
     /// Waits for a goal. The error of a timeout does not name what is missing.
-    pub(crate) fn wait_for(&self, goal: Goal, timeout: Option<Duration>) -> Result<()> {
+    pub(in crate::runtime) fn wait_for(&self, goal: Goal, timeout: Option<Duration>) -> Result<()> {
         ended(goal, self.wait_watch(&Watch::of(goal), false, timeout))
     }
 }
