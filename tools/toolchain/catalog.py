@@ -100,6 +100,7 @@ TOOLS: dict[str, Tool] = {
     "bench-python": Venv("venv-bench", "benches/processes/requirements.txt"),
     "compose": Conda("compose", "docker-compose 5.*"),
     "dns-servers": Conda("dns", "consul 1.*; coredns 1.*"),
+    "embedding": venv("embedding"),
     "etcd": Conda("etcd", "etcd 3.4.*"),
     "google-protobuf": Script("google-protobuf", "tools/setup/google-protobuf.sh"),
     "control-plane": Conda(
@@ -107,6 +108,7 @@ TOOLS: dict[str, Tool] = {
         "--no-deps; kubernetes-server 1.34.*; kubernetes-client 1.34.*; etcd 3.*; coredns 1.*",
     ),
     "kubernetes-schemas": venv("recipes"),
+    "luajit": Conda("luajit", "luajit-openresty 2.*"),
     "nats": Script("nats", NATS),
     "nginx": Conda("nginx", "nginx 1.*; jq 1.*"),
     "opentelemetry-node": Npm("tools/setup/opentelemetry"),

@@ -68,6 +68,13 @@ def deployments() -> list[Step]:
             f"go {lab}",
             f"tests/outside/ tests/lab/ tests/support/ benches/ {GO}",
         ),
+        python(
+            "embedding",
+            "tests/embedding/test_*.py",
+            "build-go build-csharp build-releases",
+            "binutils embedding google-protobuf luajit",
+            f"{DOCS} tests/embedding/* tests/manual/ tests/compat/checkout.py bindings/ LICENSE-*",
+        ),
         python("actors", f"{test}actors.py", "build-go", lab),
         python("firewalls", f"{test}firewalls.py", "build", lab),
         python(
@@ -144,7 +151,7 @@ def compatibility() -> list[Step]:
         reads = "tests/compat/test_*.py tests/golden/ bindings/ docs/"
         return python(name, files, after, f"binutils git {tools}", reads)
 
-    clusters = "coordination jobs lost_hosts messages rollout upgrade"
+    clusters = "coordination jobs load lost_hosts messages rollout upgrade"
     return [
         *shards(3, suite("compat-clusters", clusters, "namespaces nftables")),
         suite("compat-guards", "guards", ""),

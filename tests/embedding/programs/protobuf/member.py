@@ -1,0 +1,34 @@
+"""The Python member of test_protobuf.py. With an argument, it uses only a release's features."""
+
+import sys
+import time
+
+from cluster_gossip import Node, protobuf
+from google.protobuf.any_pb2 import Any
+from google.protobuf.duration_pb2 import Duration
+
+is_released = len(sys.argv) > 1
+node = Node.from_env()
+message, packed = Duration(seconds=8 if is_released else 1), Any()
+packed.Pack(message)
+for key, value in (("message", message), ("any", packed)):
+    node.set(key, protobuf.pack(value) if is_released else value)
+
+
+def seconds(key):
+    return sum(each.seconds for each in protobuf.get_state(node, key, Duration).values())
+
+
+def packed_seconds(key):
+    found = protobuf.get_state(node, key, Any).values()
+    return sum(Duration.FromString(each.value).seconds for each in found)
+
+
+while True:
+    if is_released:
+        from_python = node.get("any").get("python")
+        sums = [seconds("message"), from_python and protobuf.unpack(from_python, Duration).seconds]
+    else:
+        sums = [read(key) for key in ("message", "any") for read in (seconds, packed_seconds)]
+    print(*sums, flush=True)
+    time.sleep(0.1)

@@ -1,0 +1,56 @@
+"""Messages and Any reach every language, in either form, and also from and to a released member.
+
+Each member writes a Duration under the key "message", and packed into an Any under "any". It prints
+the sum of all members' seconds for both keys, read as Duration and as Any.
+"""
+
+import contextlib
+import os
+import subprocess
+from pathlib import Path
+
+import checkout
+import pytest
+from lab import Process
+from support.checkout import ROOT
+from support.ports import free_ports
+from support.waiting import until_equal
+
+pytestmark = pytest.mark.slow
+
+PROGRAMS = Path(__file__).with_name("programs") / "protobuf"
+
+
+def test_every_member_reads_all_members_in_both_forms(tmp_path):
+    if reason := checkout.missing_history("d1392bd"):
+        pytest.skip(reason)
+    release = checkout.build("d1392bd")
+    go = [ROOT / "bindings/go/repo-go", "build", "-C", PROGRAMS, "-o", tmp_path / "member", "."]
+    subprocess.run(go, check=True)
+    subprocess.run([ROOT / "bindings/csharp/build.sh", "protoactor"], check=True)
+    python = [ROOT / "build/venv-embedding/bin/python", PROGRAMS / "member.py"]
+    released = {
+        "PYTHONPATH": str(release.root / "bindings/python/src"),
+        "CLUSTER_GOSSIP_LIBRARY": str(release.library),
+    }
+    csharp = [ROOT / "tools/dotnet.sh", ROOT / "build/csharp/protobuf-member.exe"]
+    members = {
+        "python": (python, {}, "15 15 15 15"),
+        "go": ([tmp_path / "member"], {}, "15 15 15 15"),
+        "csharp": (csharp, {}, "15 15 15 15"),
+        "released": ([*python, "released"], released, "15 1"),
+    }
+    port = free_ports()
+    with contextlib.ExitStack() as stack:
+        for name, (command, env, _) in members.items():
+            env["CLUSTER_GOSSIP_ID"] = name
+            env["CLUSTER_GOSSIP_BIND"] = f"127.0.0.1:{port}-{port + 9}"
+            output = tmp_path / name
+            output.write_text("")
+            stack.enter_context(Process(command, name, env=os.environ | env, stdout=output))
+        for name, (_, _, expected) in members.items():
+
+            def last_line(name=name):
+                return (tmp_path / name).read_text().splitlines()[-1:]
+
+            until_equal(f"the sums of {name}", last_line, [expected])
