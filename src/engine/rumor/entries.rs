@@ -6,8 +6,8 @@
 //!    the silent member may have served only part of its range.
 //! 3. The later tries only query the silent member.
 //!
-//! Entries of any size are pushed while the push window has room ([`push`]). Otherwise
-//! entries that exceed a datagram are announced from the beginning.
+//! Entries of any size are pushed ([`push`]), unless their [`route`] is an announcement from the
+//! beginning.
 
 use std::sync::Arc;
 

@@ -40,18 +40,19 @@ pub(super) fn choose(cx: &Context, span: Span, stage: Stage) -> Route {
     // A batch saves packets only if it has room for a second segment.
     let is_small = span.bytes <= rumor_room(cx) / 2;
     match stage {
-        Stage::Hop(peer) if !push::is_keeping_up(cx, peer) => Route::Announcement,
         Stage::Hop(peer) if push::accepts_fragments(cx, peer, span) => Route::Fragments,
+        Stage::Hop(peer) if !push::is_keeping_up(cx, peer) => Route::Announcement,
         Stage::Hop(peer) if sync::may_push(cx, peer, (span.owner, span.after), span.bytes) => {
             Route::Stream
         }
         Stage::Hop(_) => Route::Announcement,
         Stage::Owner { may_wait } if is_small && (may_wait || batches::are_on(cx)) => Route::Batch,
         Stage::Owner { .. } if fits_datagram => Route::Datagram,
+        // The receivers' sockets bound these. Busy members would take longer to pull them.
+        _ if span.bytes <= push::SEGMENT_MAX => Route::Fragments,
         // A narrow tree may overdraw a window that has any room left, because its members would
         // request the same bytes one RTT later.
         _ if !push::has_room(cx) => Route::Announcement,
-        _ if span.bytes <= push::SEGMENT_MAX => Route::Fragments,
         _ => Route::Stream,
     }
 }
