@@ -162,7 +162,39 @@ TEST(default_waits_for_the_sync_and_has_no_ttl) {
     CHECK_OK(gossip_close(node));
 }
 
+TEST(one_call_reads_a_flag_or_keeps_the_default) {
+    const gossip_node node = open_with("a", "log_level=error");
+    const uint8_t on = 1;
+    const int64_t seven = 7;
+    int32_t flag = 0;
+    int64_t limit = 3;
+    double share_of_users = 0;
+    CHECK_OK(gossip_shared_int(node, "limit", GOSSIP_NUL, &limit));
+    CHECK_EQ(limit, 3);
+    CHECK_OK(gossip_share_plain(node, "flag", 4, GOSSIP_VALUE_BOOL, &on, 1, 0, 0, NULL, NULL, 0));
+    CHECK_OK(gossip_shared_bool(node, "flag", GOSSIP_NUL, &flag));
+    CHECK_EQ(flag, 1);
+    CHECK_OK(gossip_shared_int(node, "flag", GOSSIP_NUL, &limit));
+    CHECK_EQ(limit, 3);
+    CHECK_OK(gossip_share_plain(node, "n", 1, GOSSIP_VALUE_INT, &seven, 8, 0, 0, NULL, NULL, 0));
+    CHECK_OK(gossip_shared_int(node, "n", GOSSIP_NUL, &limit));
+    CHECK_OK(gossip_shared_double(node, "n", GOSSIP_NUL, &share_of_users));
+    CHECK(limit == 7 && share_of_users > 6.9 && share_of_users < 7.1);
+    CHECK_STATUS(gossip_shared_bool(node, "", 0, &flag), GOSSIP_ERR_INVALID_KEY);
+    CHECK_STATUS(gossip_shared_bool(node, "flag", 4, NULL), GOSSIP_ERR_INVALID_ARGUMENT);
+    CHECK_OK(gossip_close(node));
+}
+
+TEST(last_error_explains_a_wait) {
+    const gossip_node node = open_with("a", "");
+    CHECK_STATUS(gossip_wait_for_members(node, 3, 1), GOSSIP_ERR_TIMEOUT);
+    CHECK(strstr(gossip_last_error(GOSSIP_ERR_TIMEOUT), "1 of 3 members") != NULL);
+    CHECK_OK(gossip_close(node));
+}
+
 int main(void) {
+    RUN(one_call_reads_a_flag_or_keeps_the_default);
+    RUN(last_error_explains_a_wait);
     RUN(last_write_wins_and_outlives_its_writer);
     RUN(type_time_to_live_and_flag_apply);
     RUN(unsynced_node_neither_reads_nor_writes);

@@ -57,7 +57,9 @@ def test_lua_services_see_each_other_and_the_flag_of_the_dlopen_program(tmp_path
         prints("a", "http://b:8080")
         prints("b", "http://a:8080")
         prints("a", "checkout is off")
-        subprocess.run(["sh", "-ec", page.blocks["dlopen"]], cwd=tmp_path, env=INSTALLED, check=True)
+        subprocess.run(
+            ["sh", "-ec", page.blocks["dlopen"]], cwd=tmp_path, env=INSTALLED, check=True
+        )
         prints("a", "checkout is on")
         assert second.stop(signal.SIGINT) == 0
         prints("a", "is gone")

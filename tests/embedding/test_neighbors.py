@@ -48,7 +48,7 @@ def test_panics_are_still_caught_in_an_archive_with_hidden_symbols(tmp_path):
 
 def test_embedded_python_with_its_own_copy_leaves_the_node_of_its_host_alone(tmp_path):
     config = sysconfig.get_config_vars()
-    python = f"-I{config['INCLUDEPY']} -L{config['LIBDIR']} -Wl,-rpath,{config['LIBDIR']}"
+    python = f"-L{config['LIBDIR']} -Wl,-rpath,{config['LIBDIR']}"
     python += f" -lpython{config['LDVERSION']}"
     run(f"c++ -std=c++17 {INCLUDE} {PROGRAMS}/python_host.cpp {LINK} {python}", tmp_path)
     copy = shutil.copy(RELEASE / "libcluster_gossip.so", tmp_path / "copy.so")

@@ -5,8 +5,8 @@
 //! number of keys, and not the number of writes. Sync carries the entries, which takes a while if
 //! they are many; the keys that are written most often are sent ahead of them.
 //!
-//! The interval doubles while the controller waits for acknowledgements, and halves otherwise. Below
-//! its minimum, the flood ends.
+//! The interval doubles while the controller waits for acknowledgements, and halves otherwise.
+//! Below its minimum, the flood ends.
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;

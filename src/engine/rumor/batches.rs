@@ -3,7 +3,7 @@
 //! 1. An owner submits its segments to the collector.
 //! 2. The collector fills a datagram with segments, and sends it down a tree like any rumor.
 //! 3. The owner gets the batch too, which acknowledges its segment to the controller. The batch has
-//!    passed the same queues as for other members, so owners send only as fast as the cluster reads.
+//!    passed the same queues as for other members, so owners send no faster than members read.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -30,8 +30,8 @@ const GATHER_TIME: Duration = Duration::from_millis(10);
 /// Maximum of that time, well below the timeout of a flight.
 const GATHER_TIME_MAX: Duration = Duration::from_millis(100);
 
-/// Maximum number of waiting segments of one owner, so that a broken one cannot fill the queue. Some
-/// releases submit that many at once.
+/// Maximum number of waiting segments of one owner, so that a broken one cannot fill the queue.
+/// Some releases submit that many at once.
 const OWNER_SEGMENTS_MAX: usize = 8;
 
 /// Number of flights in a row that a collector may acknowledge without sending them on. One may

@@ -1,8 +1,11 @@
 // Links the library, and runs a Python script whose binding loads another copy of it.
-#include <Python.h>
 #include <cluster_gossip.h>
 
 #include <cstdio>
+
+// Declared here, so that the linter needs no Python.h.
+extern "C" void Py_Initialize();
+extern "C" int PyRun_SimpleString(const char *);
 
 int main() {
     gossip_node node;
