@@ -104,19 +104,23 @@ fn append_that_finds_no_cluster_is_reported() {
 
 #[test]
 #[cfg(any(target_os = "linux", target_os = "macos"))]
-fn last_holder_warns_once_on_standard_error_at_close_or_exit() {
+fn last_holder_warns_on_standard_error_at_exit_and_when_a_service_closes() {
     let errors = alone_with(&[], || {
-        let [closed, open] = ["closed", "open"].map(|id| open(&[("id", id)]));
-        for node in [&closed, &open] {
+        let [test, exiting] = ["test", "exiting"].map(|id| open(&[("id", id)]));
+        let port = std::net::UdpSocket::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
+        let range = format!("127.0.0.1:{port}-{}", port.saturating_add(9));
+        let service = open(&[("id", "service"), ("cluster", "last-holder"), ("bind", &range)]);
+        for node in [&test, &exiting, &service] {
             node.wait_synced(Some(LONG)).unwrap();
             node.share("flag", true).unwrap();
         }
-        closed.close().unwrap();
-        std::mem::forget(open);
+        test.close().unwrap();
+        service.close().unwrap();
+        std::mem::forget(exiting);
     });
     let Some(errors) = errors else { return };
-    for id in ["closed", "open"] {
+    for (id, count) in [("test", 0), ("exiting", 1), ("service", 1)] {
         let warning = format!("{id:?} left: this node is the last member");
-        assert_eq!(errors.matches(&warning).count(), 1, "{errors}");
+        assert_eq!(errors.matches(&warning).count(), count, "{errors}");
     }
 }

@@ -164,11 +164,7 @@ func (c *Cluster) open(side int, overrides cg.Config) *cg.Node {
 		c.t.Fatalf("gossiptest: opening %v: %v", config["id"], err)
 	}
 	// Kill, because a leave would wait for partitioned peers. The test may have closed the node.
-	c.t.Cleanup(func() {
-		// The last node would warn that the test's shared values are lost.
-		_ = node.Reconfigure(cg.Config{"log_level": "error"})
-		_ = node.Kill()
-	})
+	c.t.Cleanup(func() { _ = node.Kill() })
 	observer, err := node.Setting("observer")
 	if err != nil {
 		c.t.Fatalf("gossiptest: reading the settings of %s: %v", node.ID(), err)

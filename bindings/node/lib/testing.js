@@ -55,9 +55,6 @@ class Cluster {
     }
     /** Closes all nodes without leaving, because a leave would wait for partitioned peers. */
     close() {
-        // The last node would warn that the test's shared values are lost.
-        for (const node of this.nodes.filter(isRunning))
-            node.reconfigure({ logLevel: "error" });
         for (const node of this.nodes)
             node.kill();
     }

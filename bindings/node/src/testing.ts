@@ -55,8 +55,6 @@ export class Cluster {
 
   /** Closes all nodes without leaving, because a leave would wait for partitioned peers. */
   close(): void {
-    // The last node would warn that the test's shared values are lost.
-    for (const node of this.nodes.filter(isRunning)) node.reconfigure({ logLevel: "error" });
     for (const node of this.nodes) node.kill();
   }
 

@@ -5,12 +5,10 @@ from __future__ import annotations
 import time
 import uuid
 from collections.abc import Callable, Iterable, Iterator
-from contextlib import suppress
 from typing import Any, TypeVar
 
 from ._constants import MemberStatus, NodeState
 from ._node import Node
-from .errors import GossipError
 
 __all__ = ["Cluster"]
 
@@ -128,9 +126,6 @@ class Cluster:
     def close(self) -> None:
         """Closes all nodes without leaving, because a leave would wait for partitioned peers."""
         for node in self:
-            # The last node would warn that the test's shared values are lost.
-            with suppress(GossipError):
-                node.reconfigure(log_level="error")
             node.kill()
 
     def _open(self, side: int, settings: dict[str, Any]) -> Node:

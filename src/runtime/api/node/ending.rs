@@ -120,7 +120,10 @@ impl Node {
             return Err(Status::WouldDeadlock.into());
         };
         self.shared().close();
-        self.shared().report_last_holder();
+        // A node on a random port is usually a test or a script, whose values need not last.
+        if self.shared().store.settings().bind_ports().is_some() {
+            self.shared().report_last_holder();
+        }
         Ok(())
     }
 
