@@ -8,7 +8,7 @@ from typing import Any as AnyType
 from typing import Tuple
 
 from . import _constants
-from ._records import Any, Message
+from ._records import Any, WritableMessage
 
 #: The full name of protobuf's own ``Any`` message.
 ANY_NAME = "google.protobuf.Any"
@@ -17,8 +17,8 @@ _INT = struct.Struct("=q")
 _DOUBLE = struct.Struct("=d")
 
 
-def pack(message: Message) -> Any:
-    """Encodes a message as a value for :meth:`Node.set` and :meth:`Node.append`."""
+def pack(message: WritableMessage) -> Any:
+    """Encodes a message with its type URL."""
     name: str = message.DESCRIPTOR.full_name
     return Any(f"type.googleapis.com/{name}", message.SerializeToString(deterministic=True))
 

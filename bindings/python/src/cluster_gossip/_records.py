@@ -23,17 +23,13 @@ class Any(NamedTuple):
     value: bytes
 
 
-class Message(Protocol):
-    """What this package uses of a message class that ``protoc`` has generated."""
+class WritableMessage(Protocol):
+    """What :meth:`Node.set` uses of a message class that ``protoc`` has generated."""
 
     DESCRIPTOR: AnyType
 
     def SerializeToString(self, *, deterministic: bool = ...) -> bytes:  # noqa: N802
         """Returns the message as bytes."""
-        ...
-
-    def ParseFromString(self, serialized: bytes) -> int:  # noqa: N802
-        """Reads the message from bytes."""
         ...
 
 
@@ -47,7 +43,7 @@ Value = Union[
     int,
     float,
     Any,
-    Message,
+    WritableMessage,
     Dict[str, AnyType],
     List[AnyType],
 ]

@@ -12,18 +12,36 @@ their own protobuf library.
 from __future__ import annotations
 
 from typing import Any as AnyType
-from typing import Dict, Optional, Type, TypeVar, Union
+from typing import Dict, Optional, Protocol, Type, TypeVar, Union
 
-from . import _calls, _constants, errors
+from . import _calls, _constants, _encoding, errors
 from ._encoding import ANY_NAME
-from ._encoding import pack as pack
 from ._native import Key
 from ._node import Node
-from ._records import Change, Entry
-from ._records import Message as Message
+from ._records import Any, Change, Entry
 from ._times import Seconds
 
+
+class Message(Protocol):
+    """What this module uses of a generated message."""
+
+    DESCRIPTOR: AnyType
+
+    def SerializeToString(self, *, deterministic: bool = ...) -> bytes:  # noqa: N802
+        """Returns the message as bytes."""
+        ...
+
+    def ParseFromString(self, serialized: bytes) -> int:  # noqa: N802
+        """Reads the message from bytes."""
+        ...
+
+
 M = TypeVar("M", bound=Message)
+
+
+def pack(message: Message) -> Any:
+    """Encodes a message as a value for :meth:`Node.set` and :meth:`Node.append`."""
+    return _encoding.pack(message)
 
 
 def unpack(entry: Union[Entry, Change], wanted: Type[M]) -> M:
