@@ -6,7 +6,7 @@ use std::time::Duration;
 use crate::engine::context::Context;
 use crate::engine::log::serve::Receiver;
 use crate::engine::members::distance::RTT_UNMEASURED;
-use crate::engine::pace::controller::{BACKLOG_BYTES, DATAGRAM_BURST_MAX, Permit, SentRumor};
+use crate::engine::pace::controller::{Amount, BACKLOG_BYTES, Permit, SentRumor};
 use crate::engine::pace::timeouts::Wait;
 use crate::engine::rumor::batches::BatchRumors;
 use crate::engine::rumor::entries::News;
@@ -67,7 +67,7 @@ impl OwnEntries {
         }
         cx.counters.rumors_held_back += 1;
         let waiting = self.waiting_bytes(cx);
-        if waiting >= BACKLOG_BYTES {
+        if Permit::Wait(self.due).amount(waiting, rumor_room(cx)) == Amount::Announcement {
             self.announce(cx, ways, waiting);
         } else if cx.pace.flood.next_cut().is_some() {
             self.send_busy(cx, ways);
@@ -91,11 +91,12 @@ impl OwnEntries {
         }
         self.due = Time::NEVER;
         let waiting = self.waiting_bytes(cx);
-        if permit == Permit::Probe && waiting > rumor_room(cx) {
-            return self.announce(cx, ways, waiting);
-        }
-        // Datagrams need no handshake and no slow start, but must fit the receiver's socket.
-        let size = if waiting <= DATAGRAM_BURST_MAX { push::SEGMENT_MAX } else { BACKLOG_BYTES };
+        let size = match permit.amount(waiting, rumor_room(cx)) {
+            Amount::Datagrams => push::SEGMENT_MAX,
+            Amount::Stream => BACKLOG_BYTES,
+            Amount::Announcement => return self.announce(cx, ways, waiting),
+            Amount::Nothing => return,
+        };
         while let Some((segment, to)) = self.next_segment(cx, size) {
             let (log, rest) = (&cx.members.local().log, Held { watermark: to, above: Vec::new() });
             if waiting >= BACKLOG_BYTES && log.missing_bytes(&rest, BACKLOG_BYTES) >= BACKLOG_BYTES

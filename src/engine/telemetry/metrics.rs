@@ -204,8 +204,8 @@ counters! {
         rumors_started = "started": "Rumors of this node's entries sent",
         rumors_repeated = "repeated": "Rumors retransmitted to members that did not acknowledge \
                                        them",
-        rumors_held_back = "held_back": "Rumors delayed by flow control, or left to the gossip \
-            interval",
+        rumors_held_back = "held_back": "Writes delayed by flow control, and rumors left to \
+            anti-entropy",
     }
     family Family::new("connects", "result", "TCP probes of unresponsive members") => {
         connects_accepted = "accepted": "TCP probes that were accepted: the process exists but \

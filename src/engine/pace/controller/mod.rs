@@ -4,11 +4,17 @@
 //! log, where newer values replace older ones. Then all that waits leaves together. Load therefore
 //! makes rumors larger and fewer, and no rate is configured.
 //!
-//! - **When:** at once, unless a rumor is overdue ([`AckClock`]). Dense writes share a rumor per
-//!   [`COALESCE_TIME`].
-//! - **How many:** all that wait. From [`BACKLOG_BYTES`] on, they are announced and members pull.
-//! - **To how many members:** the fanout that is fastest within the push window ([`Uplink`]). A
-//!   sender whose writes have to wait uses the narrowest tree.
+//! - **When** ([`Controller::permit`]): at once, unless a rumor is overdue. That is when three
+//!   quarters of its receivers have not acknowledged it within 1.25 times the shortest recent
+//!   acknowledgement time ([`AckClock`]). After a timeout, one datagram probes. Dense writes share
+//!   a rumor per [`COALESCE_TIME`].
+//! - **How many** ([`Permit::amount`]): all that wait. [`BACKLOG_BYTES`] are announced even while
+//!   a rumor is overdue, and members pull them.
+//! - **To how many members** ([`Controller::fanout`]): the fanout that is fastest within the push
+//!   window ([`Uplink`]). A sender whose writes have to wait uses the narrowest tree.
+//!
+//! Choosing a transport or a collector is up to `rumor/route.rs`. Trees are also narrow while many
+//! members write, and where members must pull.
 //!
 //! The controller takes writes, sends, acknowledgements and time as plain values.
 
@@ -52,13 +58,39 @@ pub(in crate::engine) const BACKLOG_BYTES: usize = 256 << 10;
 /// What may be sent now.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::engine) enum Permit {
-    /// All entries that wait.
+    /// No rumor is overdue.
     All,
     /// One datagram, because acknowledgements have timed out. It shows whether they were lost or
     /// are still queued, like a TCP window probe.
     Probe,
     /// Nothing before this time, unless acknowledgements arrive.
     Wait(Time),
+}
+
+/// How the waiting entries leave.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(in crate::engine) enum Amount {
+    /// They keep waiting.
+    Nothing,
+    /// All of them, in datagrams, which need no handshake and no slow start.
+    Datagrams,
+    /// All of them, in stream messages. A rest of [`BACKLOG_BYTES`] is announced.
+    Stream,
+    /// Only their sequence number.
+    Announcement,
+}
+
+impl Permit {
+    /// Decides about `waiting` bytes of entries. `datagram` is the room in one datagram.
+    pub(in crate::engine) fn amount(self, waiting: usize, datagram: usize) -> Amount {
+        match self {
+            Permit::Wait(_) if waiting < BACKLOG_BYTES => Amount::Nothing,
+            Permit::Wait(_) => Amount::Announcement,
+            Permit::Probe if waiting > datagram => Amount::Announcement,
+            _ if waiting <= DATAGRAM_BURST_MAX => Amount::Datagrams,
+            _ => Amount::Stream,
+        }
+    }
 }
 
 /// The state of flow control.

@@ -59,6 +59,20 @@ fn silent_members_leave_the_quorum_but_one_must_acknowledge() {
 }
 
 #[test]
+fn amount_follows_the_permit_and_the_waiting_bytes() {
+    for (permit, waiting, expected) in [
+        (Permit::All, DATAGRAM_BURST_MAX, Amount::Datagrams),
+        (Permit::All, BACKLOG_BYTES, Amount::Stream),
+        (Permit::Probe, 1000, Amount::Datagrams),
+        (Permit::Probe, 1001, Amount::Announcement),
+        (Permit::Wait(START), BACKLOG_BYTES - 1, Amount::Nothing),
+        (Permit::Wait(START), BACKLOG_BYTES, Amount::Announcement),
+    ] {
+        assert_eq!(permit.amount(waiting, 1000), expected, "{permit:?}, {waiting} B");
+    }
+}
+
+#[test]
 fn dense_writes_share_a_rumor() {
     let mut controller = Controller::default();
     send(&mut controller, START, 1, MS);
