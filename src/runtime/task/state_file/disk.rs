@@ -86,7 +86,9 @@ fn may_chown(status: &str, keeps_user: bool, group: u32) -> bool {
         u64::from_str_radix(field("CapEff:"), 16).map_or(true, |all| all & CAP_CHOWN != 0);
     let mut groups =
         ["Gid:", "Groups:"].into_iter().flat_map(|name| field(name).split_whitespace());
-    is_privileged || keeps_user && groups.any(|own| own.parse() == Ok(group))
+    // The filter of a hardened service may forbid even a change of the group.
+    let is_sandboxed = field("Seccomp:") == "2" && field("NoNewPrivs:") == "1";
+    is_privileged || !is_sandboxed && keeps_user && groups.any(|own| own.parse() == Ok(group))
 }
 
 /// Makes a rename to the absolute `path` survive a power failure, if the file system supports that.
@@ -128,6 +130,7 @@ mod tests {
         assert!(may_chown(&status(0x1ff), false, 99));
         assert!(may_chown(&status(0), true, 7) && may_chown(&status(0), true, 30));
         assert!(!may_chown(&status(0x1fe), true, 99) && !may_chown(&status(0), false, 30));
+        assert!(!may_chown(&(status(0) + "NoNewPrivs:\t1\nSeccomp:\t2\n"), true, 30));
     }
 
     #[test]
