@@ -446,6 +446,10 @@ gossip_status gossip_config_load(gossip_config config,
 // The node's task has died, or a later process has taken over its id; the event's text says which.
 // Close the node.
 #define GOSSIP_STATE_FAILED 7
+// The value of the setting `defaults` with which a binding's `join` opens its node.
+#define GOSSIP_JOIN_DEFAULTS 2
+// The time for which `join` waits until its node is synced.
+#define GOSSIP_JOIN_TIMEOUT_MS 15000
 // Format: the protobuf message cluster.gossip.GossipState, as Proto.Actor encodes it.
 #define GOSSIP_FORMAT_PROTOBUF 1
 // Format: JSON in UTF-8.
@@ -576,6 +580,13 @@ gossip_status gossip_self(gossip_node node, gossip_members **out);
 // gossip_last_error names the reason.
 // The departure is announced in both cases. GOSSIP_ERR_FAILED.
 gossip_status gossip_leave(gossip_node node, int32_t timeout_ms);
+
+// Call this after gossip_leave_nowait if your own wait for GOSSIP_WAIT_LEFT has timed out, because
+// the process may exit next. gossip_leave does so itself.
+//
+// If the node is still waiting for its handlers, it announces its departure now with defaults=2,
+// and otherwise warns.
+gossip_status gossip_leave_timed_out(gossip_node node);
 
 // Leaves the cluster without waiting. GOSSIP_EVENT_NODE_STATE with GOSSIP_STATE_LEFT reports the
 // end.
@@ -769,6 +780,9 @@ gossip_status gossip_statistics_read(const void *heartbeat,
 // Flag of gossip_get: fail with GOSSIP_ERR_NOT_READY unless the node is synced, instead of
 // returning a partial result.
 #define GOSSIP_GET_SYNCED 0x8u
+// Flag of gossip_get with GOSSIP_GET_SHARED: if the node has defaults=2, a text that spells a
+// boolean or a number, such as "false", is returned as that value.
+#define GOSSIP_GET_PARSED 0x10u
 // Flag of gossip_set_with and gossip_set_plain: write nothing if the entry already has this type
 // and value, and neither has a time to live.
 #define GOSSIP_SET_IF_CHANGED 0x1u
@@ -1972,8 +1986,10 @@ gossip_status gossip_leader(gossip_node node,
 #define GOSSIP_JOB_ONCE 1
 // Flag of a job: a failure of the work does not end it. The node logs the failure, releases the
 // lease, and campaigns again after a backoff of 1 s that doubles up to 30 s. It has no effect
-// together with GOSSIP_JOB_ONCE.
+// together with GOSSIP_JOB_ONCE. With defaults=2, this is the default.
 #define GOSSIP_JOB_RETRY 2
+// Flag of a job: a failure of the work ends it, even with defaults=2.
+#define GOSSIP_JOB_NO_RETRY 256
 
 // Calls `work` on this thread whenever this node leads the election `name`.
 //
@@ -2001,7 +2017,7 @@ gossip_status gossip_run_as_leader(gossip_node node,
 //
 // - name, quorum, lease_ms: as in gossip_watch_leader. Prefer GOSSIP_QUORUM_AUTO.
 // - watchdog_ms: the term ends if gossip_term_progress is not called for this long; 0 for none.
-// - flags: 0, GOSSIP_JOB_RETRY or GOSSIP_JOB_ONCE.
+// - flags: 0, or one of GOSSIP_JOB_*.
 //
 // The errors are those of gossip_watch_leader, but a job waits until a ban is lifted.
 gossip_status gossip_watch_job(gossip_node node,
@@ -2062,13 +2078,13 @@ gossip_status gossip_term_done(gossip_watch watch, uint64_t term);
 // the work has stopped. GOSSIP_ERR_INVALID_ARGUMENT: the watch is not a job.
 gossip_status gossip_job_stop(gossip_watch job);
 
-// Stops all jobs of a node that is about to leave, and waits for their work.
+// Withdraws the endpoints of a node that is about to leave, stops its jobs, and waits for them.
 //
 // gossip_leave and gossip_leave_flush do this themselves. Call it before gossip_leave_nowait, so
 // that a successor need not wait for the leases to run out.
 //
-// GOSSIP_OK when the work has stopped, or leave_timeout after the first call. GOSSIP_ERR_TIMEOUT
-// if timeout_ms passes first.
+// GOSSIP_OK when the work has stopped, or leave_timeout after the first call; with defaults=2,
+// 25 s unless leave_timeout is set. GOSSIP_ERR_TIMEOUT if timeout_ms passes first.
 gossip_status gossip_stop_jobs(gossip_node node, int32_t timeout_ms);
 
 // Lets the leases of plain candidates run out when the node leaves, instead of releasing them.
@@ -2076,6 +2092,116 @@ gossip_status gossip_stop_jobs(gossip_node node, int32_t timeout_ms);
 // Call it before you leave if their work may still be running. gossip_leave_flush does this
 // itself. Until the node leaves, gossip_watch_free still releases a lease.
 gossip_status gossip_abandon_leases(gossip_node node);
+
+
+/* ---- schedules: jobs that run at set times on one member ---- */
+
+// Registers a scheduled job. Run it with the loop of gossip_watch_job: gossip_term_wait returns
+// when this node leads the election `name` and a slot is due, and gossip_term_slot reads the slot.
+//
+// The run counts as a success at gossip_term_done or the next gossip_term_wait, unless you have
+// called gossip_term_failed or its term has ended. After gossip_watch_free it is repeated. The
+// node keeps the lease between runs, but gossip_term_wait_end returns at the end of each run.
+// After gossip_job_stop no run starts, and a running slot continues.
+//
+// - name: 1 to 200 bytes.
+// - expression: an interval such as "30s", or a cron expression such as "0 3 * * *".
+// - timezone: an IANA name such as "Europe/Berlin", or "" for UTC.
+// - run_timeout_ms: a longer run fails, and its node loses the lease; 0 for no limit.
+// - deadline_ms: a slot is skipped if no attempt can start within this time of it; 0 for no limit.
+//
+// GOSSIP_ERR_INVALID_ARGUMENT names the field that is wrong. The other errors are those of
+// gossip_watch_job.
+gossip_status gossip_watch_schedule(gossip_node node,
+                                    const char *name,
+                                    size_t name_len,
+                                    const char *expression,
+                                    const char *timezone,
+                                    int64_t run_timeout_ms,
+                                    int64_t deadline_ms,
+                                    gossip_watch *out,
+                                    char *errbuf,
+                                    size_t errbuf_len);
+
+// Reads the slot of the run that gossip_term_wait has last returned, in milliseconds since the
+// Unix epoch. A repeated run has the same slot, so use it as an idempotency key.
+//
+// GOSSIP_ERR_INVALID_ARGUMENT: the watch is not a schedule, or has not had a run.
+gossip_status gossip_term_slot(gossip_watch job, int64_t *slot_ms);
+
+
+/* ---- services: endpoints that are published while they are healthy ---- */
+
+// Flag of gossip_service_register: you confirm the endpoint's health with gossip_service_report.
+#define GOSSIP_SERVICE_CHECKED 1
+// Flag of gossip_service_register: publish the endpoint without connecting to it first, as is
+// necessary behind NAT.
+#define GOSSIP_SERVICE_NO_PROBE 2
+// The time to wait between one gossip_service_report and the next check.
+#define GOSSIP_CHECK_INTERVAL_MS 2000
+// The time after which to cancel a health check, if you can, and report it as failed.
+#define GOSSIP_CHECK_TIMEOUT_MS 5000
+
+// Publishes an endpoint under a service name of 1 to 200 bytes, for as long as it is healthy.
+//
+// The endpoint is a URL, "host:port" or any other line of text. An empty or wildcard host, as in
+// "http://:8080", stands for this node's address. An endpoint with a TCP port is first published
+// when it accepts a connection. flags: GOSSIP_SERVICE_*.
+//
+// gossip_watch_wait times out until the endpoint is withdrawn, so it can serve as the pause
+// between checks. gossip_watch_free removes the endpoint without waiting.
+//
+// GOSSIP_ERR_INVALID_ARGUMENT (also if this node has registered the name already), and the errors
+// of gossip_set.
+gossip_status gossip_service_register(gossip_node node,
+                                      const char *name,
+                                      size_t name_len,
+                                      const char *endpoint,
+                                      size_t endpoint_len,
+                                      uint32_t flags,
+                                      gossip_watch *out,
+                                      char *errbuf,
+                                      size_t errbuf_len);
+
+// Reports the result of a health check: an empty error for a success.
+//
+// Report immediately after registering, and then every GOSSIP_CHECK_INTERVAL_MS, from the thread
+// or event loop whose hang you want to detect. The endpoint is withdrawn while there has been no
+// success for 10 s.
+//
+// Any status other than GOSSIP_OK means that the endpoint is withdrawn for good: stop checking.
+gossip_status gossip_service_report(gossip_watch service, const void *error, size_t error_len);
+
+// Withdraws an endpoint for good, and waits up to 1 s until clients have stopped using it. Close
+// its server afterwards, and free the watch.
+gossip_status gossip_service_withdraw(gossip_watch service);
+
+// Begins an orderly shutdown. Call it at SIGTERM, before you close your servers.
+//
+// Withdraws all endpoints as gossip_service_withdraw does. Also stops all jobs without waiting for
+// them, which starts the time in which their work must return. The node stays a member until
+// gossip_leave. Any thread may call it again, and waits for the same moment.
+gossip_status gossip_withdraw(gossip_node node);
+
+// Reads the next of a service's endpoints, in turn. Never waits for the network. Free *out with
+// gossip_bytes_free.
+//
+// GOSSIP_ERR_NOT_FOUND if gossip_service_endpoints is empty, or GOSSIP_ERR_NOT_READY if the node
+// is not synced either. GOSSIP_ERR_INVALID_ARGUMENT.
+gossip_status gossip_service_pick(gossip_node node,
+                                  const char *name,
+                                  size_t name_len,
+                                  gossip_bytes **out);
+
+// Lists the distinct healthy endpoints of a service, in column 0 of a table. Free *out with
+// gossip_table_free.
+//
+// If none is healthy, the table has the endpoints whose check fails, or else the last known ones.
+// The number of each row is then 0 instead of 1.
+gossip_status gossip_service_endpoints(gossip_node node,
+                                       const char *name,
+                                       size_t name_len,
+                                       gossip_table **out);
 
 
 /* ---- shared values: they belong to the cluster, and stay when their writer is gone ---- */
@@ -2124,7 +2250,8 @@ gossip_status gossip_share_plain(gossip_node node,
 // default first. Never waits for the network.
 //
 // The call keeps the default and returns GOSSIP_OK if the key has no value, the node is not synced
-// yet, or the value has another kind. It reports the last case like gossip_shared_reject.
+// yet, or the value has another kind. It reports the last case like gossip_shared_reject. With
+// defaults=2, it also accepts a text that spells the value, such as "false".
 //
 // GOSSIP_ERR_INVALID_KEY, GOSSIP_ERR_RESERVED_KEY, GOSSIP_ERR_ID_TAKEN.
 gossip_status gossip_shared_bool(gossip_node node, const char *key, size_t key_len, int32_t *value);

@@ -145,7 +145,14 @@ pub use runtime::api::{
     Filter, Lead, LeaderJob, Member, Message, Metrics, Node, OwnerOptions, Query, Reply, Roster,
     SetOptions, Subscription, Topology, Value, View, ViewChange, cluster_name, new_key,
 };
+pub use runtime::api::{Registration, Run, ScheduleOptions, ScheduledJob, Service, ServiceOptions};
+// The CLI and the dashboard report services, schedules and failed jobs with these.
 pub use runtime::api::{EntryView, Format, MemberView, kind};
+#[doc(hidden)]
+pub use {
+    model::EndpointState, model::keys::SCHEDULE_RECORD_PREFIX, store::leaders::JobFailure,
+    store::leaders::schedule::ScheduleStatus, store::services::ServiceEndpoint,
+};
 // The CLI writes backups with these.
 #[doc(hidden)]
 pub use runtime::host::files::{rename_file, sync_file};

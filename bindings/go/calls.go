@@ -48,6 +48,8 @@ package clustergossip
 // #cgo nocallback shim_self
 // #cgo noescape shim_leave
 // #cgo nocallback shim_leave
+// #cgo noescape shim_leave_timed_out
+// #cgo nocallback shim_leave_timed_out
 // #cgo noescape shim_leave_nowait
 // #cgo nocallback shim_leave_nowait
 // #cgo noescape shim_leave_flush
@@ -228,6 +230,22 @@ package clustergossip
 // #cgo nocallback shim_stop_jobs
 // #cgo noescape shim_abandon_leases
 // #cgo nocallback shim_abandon_leases
+// #cgo noescape shim_watch_schedule
+// #cgo nocallback shim_watch_schedule
+// #cgo noescape shim_term_slot
+// #cgo nocallback shim_term_slot
+// #cgo noescape shim_service_register
+// #cgo nocallback shim_service_register
+// #cgo noescape shim_service_report
+// #cgo nocallback shim_service_report
+// #cgo noescape shim_service_withdraw
+// #cgo nocallback shim_service_withdraw
+// #cgo noescape shim_withdraw
+// #cgo nocallback shim_withdraw
+// #cgo noescape shim_service_pick
+// #cgo nocallback shim_service_pick
+// #cgo noescape shim_service_endpoints
+// #cgo nocallback shim_service_endpoints
 // #cgo noescape shim_share
 // #cgo nocallback shim_share
 // #cgo noescape shim_share_plain
@@ -446,6 +464,13 @@ func gossip_self(node nodeID) ([]Member, error) {
 // until a member that stays holds the shared values, journals and bans of this node.
 func gossip_leave(node nodeID, timeoutMS int32) error {
 	result := C.shim_leave(node.c(), C.int32_t(timeoutMS))
+	return failure(&result)
+}
+
+// Call this after gossip_leave_nowait if your own wait for GOSSIP_WAIT_LEFT has timed out, because
+// the process may exit next.
+func gossip_leave_timed_out(node nodeID) error {
+	result := C.shim_leave_timed_out(node.c())
 	return failure(&result)
 }
 
@@ -1076,7 +1101,7 @@ func gossip_job_stop(job watchID) error {
 	return failure(&result)
 }
 
-// Stops all jobs of a node that is about to leave, and waits for their work.
+// Withdraws the endpoints of a node that is about to leave, stops its jobs, and waits for them.
 func gossip_stop_jobs(node nodeID, timeoutMS int32) error {
 	result := C.shim_stop_jobs(node.c(), C.int32_t(timeoutMS))
 	return failure(&result)
@@ -1086,6 +1111,63 @@ func gossip_stop_jobs(node nodeID, timeoutMS int32) error {
 func gossip_abandon_leases(node nodeID) error {
 	result := C.shim_abandon_leases(node.c())
 	return failure(&result)
+}
+
+// Registers a scheduled job.
+func gossip_watch_schedule(node nodeID, name string, expression string,
+	timezone string, runTimeout time.Duration, deadline time.Duration) (watchID, error) {
+	var out C.gossip_watch
+	result := C.shim_watch_schedule(node.c(), chars(name), C.size_t(len(name)), chars(expression),
+		C.size_t(len(expression)), chars(timezone), C.size_t(len(timezone)),
+		wholeMilliseconds(runTimeout), wholeMilliseconds(deadline), &out)
+	return watchID(out.id), failure(&result)
+}
+
+// Reads the slot of the run that gossip_term_wait has last returned, in milliseconds since the Unix
+// epoch.
+func gossip_term_slot(job watchID) (int64, error) {
+	var slotMS C.int64_t
+	result := C.shim_term_slot(job.c(), &slotMS)
+	return int64(slotMS), failure(&result)
+}
+
+// Publishes an endpoint under a service name of 1 to 200 bytes, for as long as it is healthy.
+func gossip_service_register(node nodeID, name string, endpoint string,
+	flags uint32) (watchID, error) {
+	var out C.gossip_watch
+	result := C.shim_service_register(node.c(), chars(name), C.size_t(len(name)), chars(endpoint),
+		C.size_t(len(endpoint)), C.uint32_t(flags), &out)
+	return watchID(out.id), failure(&result)
+}
+
+// Reports the result of a health check: an empty error for a success.
+func gossip_service_report(service watchID, error []byte) error {
+	result := C.shim_service_report(service.c(), byteChars(error), C.size_t(len(error)))
+	return failure(&result)
+}
+
+// Withdraws an endpoint for good, and waits up to 1 s until clients have stopped using it.
+func gossip_service_withdraw(service watchID) error {
+	result := C.shim_service_withdraw(service.c())
+	return failure(&result)
+}
+
+// Begins an orderly shutdown.
+func gossip_withdraw(node nodeID) error {
+	result := C.shim_withdraw(node.c())
+	return failure(&result)
+}
+
+// Reads the next of a service's endpoints, in turn.
+func gossip_service_pick(node nodeID, name string) ([]byte, error) {
+	result := C.shim_service_pick(node.c(), chars(name), C.size_t(len(name)))
+	return takeBytes(&result)
+}
+
+// Lists the distinct healthy endpoints of a service, in column 0 of a table.
+func gossip_service_endpoints(node nodeID, name string) ([]row, error) {
+	result := C.shim_service_endpoints(node.c(), chars(name), C.size_t(len(name)))
+	return takeTable(&result)
 }
 
 // Writes a shared value; the arguments are those of gossip_set_with.

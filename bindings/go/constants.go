@@ -19,6 +19,12 @@ const settingLive = C.GOSSIP_SETTING_LIVE
 // Flag of a setting: its value is never shown.
 const settingSecret = C.GOSSIP_SETTING_SECRET
 
+// The value of the setting `defaults` with which a binding's `join` opens its node.
+const joinDefaults = C.GOSSIP_JOIN_DEFAULTS
+
+// The time for which `join` waits until its node is synced.
+const joinTimeoutMS = C.GOSSIP_JOIN_TIMEOUT_MS
+
 // Format: the protobuf message cluster.gossip.GossipState, as Proto.Actor encodes it.
 const formatProtobuf = C.GOSSIP_FORMAT_PROTOBUF
 
@@ -88,6 +94,10 @@ const getShared = C.GOSSIP_GET_SHARED
 // Flag of gossip_get: fail with GOSSIP_ERR_NOT_READY unless the node is synced, instead of
 // returning a partial result.
 const getSynced = C.GOSSIP_GET_SYNCED
+
+// Flag of gossip_get with GOSSIP_GET_SHARED: if the node has defaults=2, a text that spells a
+// boolean or a number, such as "false", is returned as that value.
+const getParsed = C.GOSSIP_GET_PARSED
 
 // Flag of gossip_set_with and gossip_set_plain: write nothing if the entry already has this type
 // and value, and neither has a time to live.
@@ -209,8 +219,24 @@ const jobOnce = C.GOSSIP_JOB_ONCE
 
 // Flag of a job: a failure of the work does not end it. The node logs the failure, releases the
 // lease, and campaigns again after a backoff of 1 s that doubles up to 30 s. It has no effect
-// together with GOSSIP_JOB_ONCE.
+// together with GOSSIP_JOB_ONCE. With defaults=2, this is the default.
 const jobRetry = C.GOSSIP_JOB_RETRY
+
+// Flag of a job: a failure of the work ends it, even with defaults=2.
+const jobNoRetry = C.GOSSIP_JOB_NO_RETRY
+
+// Flag of gossip_service_register: you confirm the endpoint's health with gossip_service_report.
+const serviceChecked = C.GOSSIP_SERVICE_CHECKED
+
+// Flag of gossip_service_register: publish the endpoint without connecting to it first, as is
+// necessary behind NAT.
+const serviceNoProbe = C.GOSSIP_SERVICE_NO_PROBE
+
+// The time to wait between one gossip_service_report and the next check.
+const checkIntervalMS = C.GOSSIP_CHECK_INTERVAL_MS
+
+// The time after which to cancel a health check, if you can, and report it as failed.
+const checkTimeoutMS = C.GOSSIP_CHECK_TIMEOUT_MS
 
 // Flag of gossip_share and gossip_share_plain: writes a default, which loses to every real write or
 // deletion of the key, earlier or later. Does nothing if the key has a value or was deleted. A node

@@ -215,4 +215,9 @@ type Options struct {
 	// Makes sends and requests fail with GOSSIP_ERR_NOT_READY while this node knows no member
 	// without this setting. Default: false.
 	RequirePeer bool `gossip:"require_peer"`
+	// Level of the default behavior. Default: 1. Allowed: 1..2.
+	Defaults int `gossip:"defaults"`
+	// File that holds the secret, such as a Docker or Kubernetes secret, as an alternative to
+	// secret. Default: none. Allowed: path of a file.
+	SecretFile string `gossip:"secret_file"`
 }

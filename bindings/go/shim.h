@@ -282,6 +282,16 @@ static inline shim_result shim_leave(gossip_node node, int32_t timeout_ms)
     return result;
 }
 
+static inline shim_result shim_leave_timed_out(gossip_node node)
+{
+    shim_result result = {0};
+    if (result.status == GOSSIP_OK) {
+        result.status = gossip_leave_timed_out(node);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
+    return result;
+}
+
 static inline shim_result shim_leave_nowait(gossip_node node)
 {
     shim_result result = {0};
@@ -1396,6 +1406,104 @@ static inline shim_result shim_abandon_leases(gossip_node node)
         result.status = gossip_abandon_leases(node);
         if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
     }
+    return result;
+}
+
+static inline shim_result shim_watch_schedule(gossip_node node, const char *name, size_t name_len,
+    const char *expression, size_t expression_len, const char *timezone, size_t timezone_len,
+    int64_t run_timeout_ms, int64_t deadline_ms, gossip_watch *out)
+{
+    shim_result result = {0};
+    shim_text expression_copy;
+    shim_text_init(&expression_copy, expression, expression_len, "the expression", &result);
+    shim_text timezone_copy;
+    shim_text_init(&timezone_copy, timezone, timezone_len, "the timezone", &result);
+    if (result.status == GOSSIP_OK) {
+        result.status = gossip_watch_schedule(node, name, name_len, expression_copy.text,
+            timezone_copy.text, (int64_t)run_timeout_ms, (int64_t)deadline_ms, out, NULL, 0);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
+    shim_text_free(&expression_copy);
+    shim_text_free(&timezone_copy);
+    return result;
+}
+
+static inline shim_result shim_term_slot(gossip_watch job, int64_t *slot_ms)
+{
+    shim_result result = {0};
+    if (result.status == GOSSIP_OK) {
+        result.status = gossip_term_slot(job, slot_ms);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
+    return result;
+}
+
+static inline shim_result shim_service_register(gossip_node node, const char *name,
+    size_t name_len, const char *endpoint, size_t endpoint_len, uint32_t flags, gossip_watch *out)
+{
+    shim_result result = {0};
+    if (result.status == GOSSIP_OK) {
+        result.status = gossip_service_register(node, name, name_len, endpoint, endpoint_len,
+            flags, out, NULL, 0);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
+    return result;
+}
+
+static inline shim_result shim_service_report(gossip_watch service, const char *error,
+    size_t error_len)
+{
+    shim_result result = {0};
+    if (result.status == GOSSIP_OK) {
+        result.status = gossip_service_report(service, error, error_len);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
+    return result;
+}
+
+static inline shim_result shim_service_withdraw(gossip_watch service)
+{
+    shim_result result = {0};
+    if (result.status == GOSSIP_OK) {
+        result.status = gossip_service_withdraw(service);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
+    return result;
+}
+
+static inline shim_result shim_withdraw(gossip_node node)
+{
+    shim_result result = {0};
+    if (result.status == GOSSIP_OK) {
+        result.status = gossip_withdraw(node);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
+    return result;
+}
+
+static inline shim_result shim_service_pick(gossip_node node, const char *name, size_t name_len)
+{
+    shim_result result = {0};
+    gossip_bytes *object = NULL;
+    if (result.status == GOSSIP_OK) {
+        result.status = gossip_service_pick(node, name, name_len, &object);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
+    result.object = object;
+    if (object) result.data = gossip_bytes_data(object, &result.len);
+    return result;
+}
+
+static inline shim_result shim_service_endpoints(gossip_node node, const char *name,
+    size_t name_len)
+{
+    shim_result result = {0};
+    gossip_table *object = NULL;
+    if (result.status == GOSSIP_OK) {
+        result.status = gossip_service_endpoints(node, name, name_len, &object);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
+    result.object = object;
     return result;
 }
 

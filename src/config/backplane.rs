@@ -16,22 +16,10 @@ const DEFAULTS: [(&str, &str, &str); 4] = [
     ("message_grace", "90s", "90s"),
 ];
 
-/// Whether `backplane` changes the default of this setting.
-pub(super) fn affects(row: &Setting) -> bool {
-    DEFAULTS.iter().any(|(name, ..)| *name == row.name())
-}
-
-impl Settings {
-    /// The default of a setting, given these values of `profile`, `backplane`, `seeds` and
-    /// `secret`.
-    pub(crate) fn default_of(&self, row: &Setting) -> &'static str {
-        match DEFAULTS.iter().find(|(name, ..)| self.backplane && *name == row.name()) {
-            Some((_, one_host, _)) if !self.has_seeds() => one_host,
-            Some((.., several_hosts)) => several_hosts,
-            None if row.name() == "seal" && !self.secret.is_empty() => "require",
-            None => row.default_with(self.profile),
-        }
-    }
+/// The default that `backplane` gives a setting, if it changes that default.
+pub(super) fn default_of(row: &Setting, has_seeds: bool) -> Option<&'static str> {
+    let (_, one_host, several_hosts) = DEFAULTS.iter().find(|(name, ..)| *name == row.name())?;
+    Some(if has_seeds { several_hosts } else { one_host })
 }
 
 /// All backplanes share one port range, so only the cluster name keeps them apart.

@@ -31,6 +31,8 @@ macro_rules! settings {
             pub is_message_grace_explicit: bool,
             /// The user has set `seal`, even if to its default.
             pub is_seal_explicit: bool,
+            /// The user has set `leave_timeout`, even if to its default.
+            pub is_leave_timeout_explicit: bool,
         }
 
         impl Default for Settings {
@@ -42,6 +44,7 @@ macro_rules! settings {
                     is_bootstrap_timeout_explicit: false,
                     is_message_grace_explicit: false,
                     is_seal_explicit: false,
+                    is_leave_timeout_explicit: false,
                 }
             }
         }

@@ -8,6 +8,7 @@
 pub mod address;
 mod backplane;
 mod declare;
+pub mod defaults;
 pub(crate) mod document;
 mod dump;
 mod form;
@@ -95,22 +96,16 @@ impl Config {
         let row = find(name)?;
         write(&mut self.settings, row, value)?;
         self.note_given(row.name());
+        if row.name() == "secret" {
+            self.warnings.extend(secret::near_miss(value));
+        }
         Ok(())
     }
 
     /// Notes that a setting was set, and updates the defaults that depend on it.
     fn note_given(&mut self, name: &'static str) {
         self.given.insert(name);
-        if !matches!(name, "profile" | "backplane" | "seeds" | "registry" | "secret") {
-            return;
-        }
-        let varies = |row: &&Setting| {
-            !row.profiles.is_empty() || backplane::affects(row) || row.name() == "seal"
-        };
-        for row in ROWS.iter().filter(varies).filter(|row| !self.given.contains(row.name())) {
-            let default = self.settings.default_of(row);
-            self.settings.write(row, default).expect("all defaults are valid");
-        }
+        self.update_defaults(name);
     }
 
     /// The value of a setting as text; "(secret)" for a secret that is set.
@@ -179,6 +174,10 @@ impl Config {
         checked.is_bootstrap_timeout_explicit = self.is_given("bootstrap_timeout");
         checked.is_message_grace_explicit = self.is_given("message_grace");
         checked.is_seal_explicit = self.is_given("seal");
+        checked.is_leave_timeout_explicit = self.is_given("leave_timeout");
+        if self.is_given("secret") {
+            checked.check_given_secret()?;
+        }
         check_relations(&checked)?;
         Ok(checked)
     }
@@ -217,6 +216,7 @@ pub fn apply_live(settings: &mut Settings, name: &str, value: &str) -> Result<()
     let mut changed = settings.clone();
     write(&mut changed, row, value)?;
     changed.is_seal_explicit |= name == "seal";
+    changed.is_leave_timeout_explicit |= name == "leave_timeout";
     if !changed.secret.is_empty() && !changed.is_seal_explicit {
         changed.seal = SealMode::Require;
     }
@@ -326,7 +326,8 @@ fn check_relations(settings: &Settings) -> Result<()> {
             ));
         }
     }
-    let has_keys = !settings.all_keys()?.is_empty() || !settings.keys_file.is_empty();
+    let has_file = !settings.keys_file.is_empty() || !settings.secret_file.is_empty();
+    let has_keys = !settings.all_keys()?.is_empty() || has_file;
     if settings.seal != SealMode::Off && !has_keys {
         let mode = settings.seal.word();
         let text = format!("seal={mode} needs keys; set keys or keys_file first, or set secret");

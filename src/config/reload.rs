@@ -22,10 +22,14 @@ pub struct Reloaded {
 /// Gives all live settings the values of `config`. A failure changes nothing.
 pub(crate) fn reload(settings: &mut Settings, config: &Config) -> Result<Reloaded> {
     let given = config.settings()?;
-    // These two settings are not live, so the defaults that they choose stay too.
-    let mut wanted =
-        *config.clone().profile(settings.profile).backplane(settings.backplane).settings;
+    // These settings are not live, so the defaults that they choose stay too.
+    let kept = config.clone().profile(settings.profile).backplane(settings.backplane);
+    let mut wanted = *kept.defaults(settings.defaults).settings;
     (wanted.profile, wanted.backplane) = (given.profile, given.backplane);
+    // A program selects its level in code, so a reloaded file that lacks it asks for no change.
+    if config.is_given("defaults") {
+        wanted.defaults = given.defaults;
+    }
     // The keys follow the file that the node has opened, or stay until it opens one.
     if !settings.keys_file.is_empty() || !wanted.keys_file.is_empty() {
         wanted.keys = settings.keys.clone();
@@ -52,6 +56,7 @@ pub(crate) fn reload(settings: &mut Settings, config: &Config) -> Result<Reloade
     changed.seal = settings.seal;
     apply_live(&mut changed, "seal", wanted.seal.word())?;
     changed.is_seal_explicit = given.is_seal_explicit;
+    changed.is_leave_timeout_explicit = given.is_leave_timeout_explicit;
     changed.follows_seal = wanted.follows_seal && !changed.keys.is_empty();
     *settings = changed;
     Ok(found)

@@ -1,12 +1,54 @@
 //! How `secret` combines with `keys` and `seal`.
 
+use std::net::SocketAddr;
+
 use zeroize::Zeroizing;
 
 use super::Config;
+use super::defaults::Behavior;
 use super::settings::Settings;
 use crate::error::{Error, Result, Status};
 use crate::model::SealMode;
 use crate::seal::key::KeyRing;
+
+const EMPTY: &str = "secret is set but empty, so it encrypts nothing; check the variable that should \
+                     fill it, and in a file put quotes around a secret that begins with #";
+
+/// How the paths of secret files usually begin. A slash alone begins one base64 secret in 64.
+const PATH_STARTS: [&str; 12] = [
+    "/etc/",
+    "/home/",
+    "/mnt/",
+    "/opt/",
+    "/run/",
+    "/secrets/",
+    "/srv/",
+    "/var/",
+    "./",
+    "../",
+    "~/",
+    "C:\\",
+];
+
+/// A warning if `secret` looks like a mistake. The value still counts as it is, because a running
+/// cluster may have derived its key from it.
+pub(super) fn near_miss(secret: &str) -> Option<String> {
+    let secret = secret.trim_end_matches(['\r', '\n']);
+    let is_within = |(start, end)| secret.starts_with(start) && secret.ends_with(end);
+    let placeholders = [("$(", ")"), ("${", "}"), ("{{", "}}"), ("%", "%")];
+    let (what, remedy) = if [("\"", "\""), ("'", "'")].into_iter().any(is_within) {
+        ("is in quotes", "remove them, because docker run --env-file keeps them")
+    } else if placeholders.into_iter().any(is_within) {
+        ("looks like a variable that was not expanded", "define that variable first")
+    } else if PATH_STARTS.iter().any(|start| secret.starts_with(start)) {
+        ("looks like a path", "use secret_file to read a file")
+    } else if secret.trim() != secret {
+        ("begins or ends with whitespace", "remove it")
+    } else {
+        return None;
+    };
+    Some(format!("secret {what}, and the key is derived from that literal text; {remedy}"))
+}
 
 impl Settings {
     /// The key that `secret` gives, followed by `keys`.
@@ -17,6 +59,34 @@ impl Settings {
         KeyRing::parse(list.trim_end_matches(',')).map_err(|why| {
             Error::new(Status::BadSetting, format!("keys: together with secret, the list {why}"))
         })
+    }
+
+    /// Whether `secret` or `secret_file` is set.
+    pub(super) fn has_secret(&self) -> bool {
+        !self.secret.is_empty() || !self.secret_file.is_empty()
+    }
+
+    /// Checks a `secret` that the user has set.
+    pub(super) fn check_given_secret(&self) -> Result<()> {
+        if !self.has_secret() && self.has(Behavior::RequiredSecret) {
+            return Err(Error::new(Status::BadSetting, EMPTY));
+        }
+        Ok(())
+    }
+
+    /// Checks that a node that listens at `bound` does not accept plaintext by accident.
+    pub(crate) fn check_exposure(&self, bound: SocketAddr) -> Result<()> {
+        let is_exposed = !bound.ip().to_canonical().is_loopback() && !self.observer;
+        let has_chosen = self.has_secret() || self.is_seal_explicit;
+        if is_exposed && !has_chosen && self.has(Behavior::RequiredEncryption) {
+            let text = format!(
+                "other hosts can reach this node at {bound}, so it needs encryption: set the same \
+                 secret (CLUSTER_GOSSIP_SECRET) on all members, or set seal=require to use keys, or \
+                 seal=off if you trust the network"
+            );
+            return Err(Error::new(Status::BadSetting, text));
+        }
+        Ok(())
     }
 
     /// Whether the node accepts plaintext, although the user has not chosen `seal=off`.
@@ -30,9 +100,67 @@ impl Settings {
 }
 
 impl Config {
+    /// The warning about a `secret` that is set but empty, unless encryption was turned off.
+    pub(crate) fn empty_secret_warning(&self) -> Option<&'static str> {
+        let is_empty = self.is_given("secret") && !self.settings.has_secret();
+        (is_empty && !self.is_given("seal")).then_some(EMPTY)
+    }
+
     /// The key that `secret` gives, in the form that `keys` takes. The CLI prints it.
     #[doc(hidden)]
     pub fn derived_key(&self) -> Option<String> {
         Some(self.settings.secret.key()?.to_text().to_string())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const SECRET: &str = "/3k9Zq0v7Hh2Lr5Tn8Wc1Yb4Md6Pf0Sg3Ju7Xe9Ai2=";
+
+    #[test]
+    fn near_miss_is_reported_without_the_secret_and_keeps_its_key() {
+        let read = |value: &str| {
+            let mut config = Config::new();
+            config.read_variables([("CLUSTER_GOSSIP_SECRET", value)]).unwrap();
+            config
+        };
+        assert_eq!(read(SECRET).warnings(), [""; 0]);
+        for (value, expected) in [
+            (format!("\"{SECRET}\""), "in quotes"),
+            (format!("{SECRET} "), "whitespace"),
+            ("$(A_LONG_NAME_OF_THE_APPLICATION_SECRET)".into(), "not expanded"),
+            ("/run/secrets/a-long-name-of-the-secret".into(), "secret_file"),
+        ] {
+            let config = read(&value);
+            let [warning] = config.warnings() else { panic!("{:?}", config.warnings()) };
+            assert!(warning.contains(expected) && !warning.contains(&value[2..9]), "{warning}");
+            assert_eq!(config.settings().unwrap().secret.expose(), value);
+        }
+    }
+
+    #[test]
+    fn empty_secret_is_a_warning_and_at_level_2_an_error() {
+        let config =
+            Config::from_text("secret = #k9Zq0v7Hh2Lr5Tn8Wc1Yb4Md6Pf0Sg3Ju7Xe9Ai2").unwrap();
+        assert!(config.empty_secret_warning().is_some());
+        config.settings().unwrap();
+        let error = config.defaults(2).settings().unwrap_err();
+        assert!(error.message().contains("begins with #"), "{error}");
+    }
+
+    #[test]
+    fn level_2_refuses_plaintext_beyond_loopback_unless_it_is_chosen() {
+        let is_allowed = |text: &str, bound: &str| {
+            let settings = Config::from_text(text).unwrap().settings().unwrap();
+            settings.check_exposure(bound.parse().unwrap()).is_ok()
+        };
+        assert!(!is_allowed("defaults=2", "0.0.0.0:1"));
+        assert!(!is_allowed("defaults=2\nkeys_file=/keys", "10.0.0.1:1"));
+        assert!(is_allowed("defaults=2", "127.0.0.1:1"));
+        for text in ["", "defaults=2\nseal=off", &format!("defaults=2\nsecret={SECRET}")] {
+            assert!(is_allowed(text, "0.0.0.0:1"), "{text}");
+        }
     }
 }

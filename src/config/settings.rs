@@ -1,6 +1,7 @@
 //! What follows from several settings together.
 
 use super::address::HostPort;
+use super::defaults::Behavior;
 use super::ports::Ports;
 pub use super::table::Settings;
 use crate::model::{NAME_MAX, PUBLISHER_TAG, Sealing, Tags, WEIGHT_TAG, ZONE_TAG};
@@ -12,6 +13,9 @@ const RECORD_STALLED_MIN: u32 = 4;
 /// Upper limit of a `max_state_size` that the node chooses, in bytes. It holds four members with
 /// the default `max_state_size_per_member`. More would let peers take much of a large host unasked.
 pub const STATE_SIZE_MAX_DEFAULT: usize = 1 << 30;
+
+/// Leaves time to depart within the 30 s that Kubernetes and ECS allow by default.
+const JOB_STOP_TIME: std::time::Duration = std::time::Duration::from_secs(25);
 
 impl Settings {
     /// Maximum memory in bytes for the entries of all members.
@@ -52,6 +56,17 @@ impl Settings {
     /// Time for which a departed life, a lifted ban and a deleted shared value are remembered.
     pub fn record_time(&self) -> std::time::Duration {
         self.departed_record.max(self.suspicion_stalled * RECORD_STALLED_MIN)
+    }
+
+    /// Time in which the work of a leader job must return at shutdown.
+    pub fn job_stop_time(&self) -> std::time::Duration {
+        let is_long = self.has(Behavior::LongJobStop) && !self.is_leave_timeout_explicit;
+        if is_long { JOB_STOP_TIME } else { self.leave_timeout }
+    }
+
+    /// Whether `message_grace` is only a default, of which the application may not know.
+    pub(crate) fn has_implied_grace(&self) -> bool {
+        (self.backplane || self.has(Behavior::MessageGrace)) && !self.is_message_grace_explicit
     }
 
     /// Whether the node keeps its shared values in a file. Observers ignore `shared_file`.

@@ -48,6 +48,12 @@ settings! {
         /// contacts a node of the other.
         0 cluster: String = "default", Text(parse::cluster) in "1 to 64 bytes", Fixed;
 
+        /// Level of the default behavior. Level 2 is what a production service needs, and join
+        /// selects it: for example, leader jobs are retried, and a node that other hosts can reach
+        /// needs a secret. Level 1 keeps existing programs unchanged. Explicit settings and
+        /// arguments override the level, and members with different levels form one cluster.
+        77 defaults: usize = "1", Integer in "1..2", Fixed;
+
         /// Local address to listen on for UDP and TCP, such as :4711, 10.0.0.7:4711 or db1:4711. It
         /// can also be an interface or a subnet, such as eth0:4711 or 10.0.0.0/8:4711. With a port
         /// range, such as :4711-4720, the node takes the first free port. If the port is 0 or
@@ -71,6 +77,10 @@ settings! {
         /// encryption key from it, and seal defaults to require. Any keys in keys or keys_file
         /// follow that key, which lets you rotate the secret.
         75 secret: AppSecret = "", SecretText in "at least 32 characters", Live;
+
+        /// File that holds the secret, such as a Docker or Kubernetes secret, as an alternative to
+        /// secret. The node reads it when it opens, and ignores a line break at its end.
+        78 secret_file: String = "", Text(parse::path) in "path of a file", Fixed;
 
         /// File that holds the cluster's encryption keys, one per line, as an alternative to keys.
         /// Lines that start with # are ignored. The node rereads the file every 2 s. A change that

@@ -20,8 +20,11 @@ pub const GOSSIP_JOB_ONCE: u32 = 1;
 
 /// Flag of a job: a failure of the work does not end it. The node logs the failure, releases the
 /// lease, and campaigns again after a backoff of 1 s that doubles up to 30 s. It has no effect
-/// together with GOSSIP_JOB_ONCE.
+/// together with GOSSIP_JOB_ONCE. With defaults=2, this is the default.
 pub const GOSSIP_JOB_RETRY: u32 = 2;
+
+/// Flag of a job: a failure of the work ends it, even with defaults=2.
+pub const GOSSIP_JOB_NO_RETRY: u32 = 256;
 
 fn options(quorum: usize, lease_ms: i32, watchdog_ms: i64, flags: u32) -> Result<JobOptions> {
     let watchdog = u64::try_from(watchdog_ms).map_err(|_| {
@@ -29,12 +32,13 @@ fn options(quorum: usize, lease_ms: i32, watchdog_ms: i64, flags: u32) -> Result
             "the watchdog timeout is {watchdog_ms} ms; it must be positive, or 0 for none"
         ))
     })?;
-    let flags = input::flags(flags, GOSSIP_JOB_ONCE | GOSSIP_JOB_RETRY)?;
+    let flags = input::flags(flags, GOSSIP_JOB_ONCE | GOSSIP_JOB_RETRY | GOSSIP_JOB_NO_RETRY)?;
     Ok(JobOptions {
         election: election(quorum, lease_ms)?,
         watchdog: (watchdog > 0).then(|| Duration::from_millis(watchdog)),
         once: flags & GOSSIP_JOB_ONCE != 0,
         retry: flags & GOSSIP_JOB_RETRY != 0,
+        no_retry: flags & GOSSIP_JOB_NO_RETRY != 0,
     })
 }
 
@@ -87,7 +91,7 @@ pub unsafe extern "C" fn gossip_run_as_leader(
 ///
 /// - name, quorum, lease_ms: as in gossip_watch_leader. Prefer GOSSIP_QUORUM_AUTO.
 /// - watchdog_ms: the term ends if gossip_term_progress is not called for this long; 0 for none.
-/// - flags: 0, GOSSIP_JOB_RETRY or GOSSIP_JOB_ONCE.
+/// - flags: 0, or one of GOSSIP_JOB_*.
 ///
 /// The errors are those of gossip_watch_leader, but a job waits until a ban is lifted.
 #[unsafe(no_mangle)]
@@ -226,13 +230,13 @@ pub extern "C" fn gossip_job_stop(job: gossip_watch) -> gossip_status {
     })
 }
 
-/// Stops all jobs of a node that is about to leave, and waits for their work.
+/// Withdraws the endpoints of a node that is about to leave, stops its jobs, and waits for them.
 ///
 /// gossip_leave and gossip_leave_flush do this themselves. Call it before gossip_leave_nowait, so
 /// that a successor need not wait for the leases to run out.
 ///
-/// GOSSIP_OK when the work has stopped, or leave_timeout after the first call. GOSSIP_ERR_TIMEOUT
-/// if timeout_ms passes first.
+/// GOSSIP_OK when the work has stopped, or leave_timeout after the first call; with defaults=2,
+/// 25 s unless leave_timeout is set. GOSSIP_ERR_TIMEOUT if timeout_ms passes first.
 #[unsafe(no_mangle)]
 pub extern "C" fn gossip_stop_jobs(node: gossip_node, timeout_ms: i32) -> gossip_status {
     guard(|| {

@@ -12,6 +12,7 @@
 //! | [`config`], [`node`], [`queue`], [`sub`], [`watch`] | objects with ids |
 //! | [`cluster`], [`state`], [`journal`], [`merge`], [`roster`] | calls of a node: bans, entries |
 //! | [`owners`], [`leader`], [`leader_job`], [`shared`] | who does a job, and values that stay |
+//! | [`services`], [`schedules`] | endpoints with health, and jobs at set times |
 //! | [`messages`], [`requests`] | direct messages between members |
 //! | [`entries`], [`members`], [`topology`], [`events`] | results, and their accessors |
 //! | [`table`], [`bytes`] | more of them |
@@ -38,6 +39,8 @@ pub mod owners;
 pub mod queue;
 pub mod requests;
 pub mod roster;
+pub mod schedules;
+pub mod services;
 pub mod setting;
 pub mod shared;
 pub mod state;

@@ -9,6 +9,7 @@ use super::table::guard_table;
 use super::types::{
     gossip_bytes, gossip_config, gossip_members, gossip_node, gossip_status, gossip_table,
 };
+use crate::config::defaults::JOIN_LEVEL;
 use crate::config::{Config, VALUE_LEN_MAX};
 use crate::error::{Result, node_closed};
 use crate::ffi::support::guard::{guard, guard_bytes, guard_err};
@@ -19,6 +20,7 @@ use crate::ffi::support::input::{
 use crate::ffi::support::json;
 use crate::ffi::support::row::Row;
 use crate::lock::Mutex;
+use crate::runtime::api::join::JOIN_TIMEOUT;
 use crate::runtime::api::node::Node;
 use crate::runtime::host::clock;
 use crate::runtime::host::fork::PerProcess;
@@ -39,6 +41,14 @@ pub const GOSSIP_STATE_BANNED: i32 = 6;
 /// The node's task has died, or a later process has taken over its id; the event's text says which.
 /// Close the node.
 pub const GOSSIP_STATE_FAILED: i32 = 7;
+
+/// The value of the setting `defaults` with which a binding's `join` opens its node.
+pub const GOSSIP_JOIN_DEFAULTS: i32 = 2;
+/// The time for which `join` waits until its node is synced.
+pub const GOSSIP_JOIN_TIMEOUT_MS: i32 = 15000;
+
+const _: () = assert!(GOSSIP_JOIN_DEFAULTS as usize == JOIN_LEVEL);
+const _: () = assert!(GOSSIP_JOIN_TIMEOUT_MS as u128 == JOIN_TIMEOUT.as_millis());
 
 /// Format: the protobuf message cluster.gossip.GossipState, as Proto.Actor encodes it.
 pub const GOSSIP_FORMAT_PROTOBUF: i32 = 1;
@@ -366,9 +376,18 @@ pub unsafe extern "C" fn gossip_self(
 pub extern "C" fn gossip_leave(node: gossip_node, timeout_ms: i32) -> gossip_status {
     guard(|| {
         let (object, timeout) = (handle::get::<NodeObject>(node.id)?, timeout(timeout_ms)?);
-        let timeout = object.node.leave_after_jobs(timeout)?;
-        object.node.wait_explained(Goal::Left, timeout)
+        object.node.leave(timeout)
     })
+}
+
+/// Call this after gossip_leave_nowait if your own wait for GOSSIP_WAIT_LEFT has timed out, because
+/// the process may exit next. gossip_leave does so itself.
+///
+/// If the node is still waiting for its handlers, it announces its departure now with defaults=2,
+/// and otherwise warns.
+#[unsafe(no_mangle)]
+pub extern "C" fn gossip_leave_timed_out(node: gossip_node) -> gossip_status {
+    guard(|| handle::get::<NodeObject>(node.id)?.node.on_leave_timeout())
 }
 
 /// Leaves the cluster without waiting. GOSSIP_EVENT_NODE_STATE with GOSSIP_STATE_LEFT reports the

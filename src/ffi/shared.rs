@@ -124,7 +124,7 @@ unsafe fn read<T>(
     (key, key_len): (*const c_char, usize),
     value: *mut T,
     expected: &str,
-    pick: impl FnOnce(Plain<'_>) -> Option<T>,
+    pick: impl Fn(Plain<'_>) -> Option<T>,
 ) -> gossip_status {
     guard(|| {
         let node = handle::get::<NodeObject>(node.id)?;
@@ -142,7 +142,8 @@ unsafe fn read<T>(
 /// default first. Never waits for the network.
 ///
 /// The call keeps the default and returns GOSSIP_OK if the key has no value, the node is not synced
-/// yet, or the value has another kind. It reports the last case like gossip_shared_reject.
+/// yet, or the value has another kind. It reports the last case like gossip_shared_reject. With
+/// defaults=2, it also accepts a text that spells the value, such as "false".
 ///
 /// GOSSIP_ERR_INVALID_KEY, GOSSIP_ERR_RESERVED_KEY, GOSSIP_ERR_ID_TAKEN.
 #[unsafe(no_mangle)]

@@ -31,6 +31,9 @@ pub const GOSSIP_GET_SHARED: u32 = 4u32;
 /// Flag of gossip_get: fail with GOSSIP_ERR_NOT_READY unless the node is synced, instead of
 /// returning a partial result.
 pub const GOSSIP_GET_SYNCED: u32 = 8u32;
+/// Flag of gossip_get with GOSSIP_GET_SHARED: if the node has defaults=2, a text that spells a
+/// boolean or a number, such as "false", is returned as that value.
+pub const GOSSIP_GET_PARSED: u32 = 16u32;
 /// Flag of gossip_set_with and gossip_set_plain: write nothing if the entry already has this type
 /// and value, and neither has a time to live.
 pub const GOSSIP_SET_IF_CHANGED: u32 = 1u32;
@@ -375,7 +378,7 @@ pub unsafe extern "C" fn gossip_get(
             let node = handle::get::<NodeObject>(node.id)?;
             let known =
                 GOSSIP_GET_DEPARTED | GOSSIP_GET_PREFIX | GOSSIP_GET_SHARED | GOSSIP_GET_SYNCED;
-            let flags = self::flags(flags, known)?;
+            let flags = self::flags(flags, known | GOSSIP_GET_PARSED)?;
             let prefix = flags & GOSSIP_GET_PREFIX != 0;
             let member = self::member(member)?;
             let key = self::key(key, key_len, prefix)?;
@@ -388,6 +391,12 @@ pub unsafe extern "C" fn gossip_get(
             let found = match member {
                 _ if shared && (departed || member.is_some()) => {
                     return Err(invalid("shared values do not belong to a member"));
+                }
+                _ if shared && flags & GOSSIP_GET_PARSED != 0 => {
+                    let found = node.node.read_shared(key, prefix)?.into_iter();
+                    EntryViews::Many(
+                        found.map(|it| store.parse_shared(&it).unwrap_or(it)).collect(),
+                    )
                 }
                 _ if shared => EntryViews::Many(node.node.read_shared(key, prefix)?),
                 Some(member) if !prefix => store.get_of(now, member, key, departed).into(),

@@ -23,6 +23,8 @@ pub struct JobOptions {
     pub once: bool,
     /// See [`JobOptions::retry()`].
     pub retry: bool,
+    /// See [`JobOptions::no_retry()`].
+    pub no_retry: bool,
 }
 
 impl Default for JobOptions {
@@ -33,7 +35,7 @@ impl Default for JobOptions {
 
 impl From<LeaderOptions> for JobOptions {
     fn from(election: LeaderOptions) -> JobOptions {
-        JobOptions { election, watchdog: None, once: false, retry: false }
+        JobOptions { election, watchdog: None, once: false, retry: false, no_retry: false }
     }
 }
 
@@ -64,9 +66,16 @@ impl JobOptions {
 
     /// Keeps the job running when its work fails or panics. The node logs the failure, releases the
     /// lease, and campaigns again after a backoff of 1 s that doubles up to 30 s. A try-acquire
-    /// ignores this option.
+    /// ignores this option. Level 2 of [`defaults`](crate::Config::defaults()) turns it on.
     pub fn retry(mut self) -> JobOptions {
-        self.retry = true;
+        (self.retry, self.no_retry) = (true, false);
+        self
+    }
+
+    /// Ends the job when its work fails, whatever the level of
+    /// [`defaults`](crate::Config::defaults()).
+    pub fn no_retry(mut self) -> JobOptions {
+        (self.retry, self.no_retry) = (false, true);
         self
     }
 

@@ -149,6 +149,40 @@ pub fn check_election(name: &str) -> Result<()> {
     Ok(())
 }
 
+/// The prefix of the ordinary entries that hold the healthy endpoints of services.
+pub const SERVICE_PREFIX: &str = "service:";
+
+/// The prefix of the keys that explain why an endpoint is withdrawn.
+pub const SERVICE_STATE_PREFIX: &str = "cluster:service/";
+
+/// The prefix of the keys by which members register a schedule.
+pub const SCHEDULE_PREFIX: &str = "cluster:schedule/";
+
+/// The prefix of the shared values that record the runs of schedules. It must not be reserved,
+/// because older releases refuse a shared-values file that has a reserved key.
+pub const SCHEDULE_RECORD_PREFIX: &str = "schedule:";
+
+/// The prefix of the keys that hold the last failure of a leader job. It is as long as
+/// [`LEAD_PREFIX`], so that every election name fits.
+pub const FAILURE_PREFIX: &str = "cluster:fail/";
+
+/// The key of the shared value that records the runs of a schedule.
+pub fn schedule_record_key(name: &str) -> String {
+    [SCHEDULE_RECORD_PREFIX, name].concat()
+}
+
+/// Checks the name of a service or a schedule: it leaves room for each of their prefixes.
+pub fn check_name(what: &str, name: &str) -> Result<()> {
+    const NAME_MAX: usize = 200;
+
+    if !(1..=NAME_MAX).contains(&name.len()) {
+        let length = name.len();
+        let message = format!("the {what} name is {length} bytes long; it must be 1 to {NAME_MAX}");
+        return Err(Error::new(Status::InvalidArgument, message));
+    }
+    Ok(())
+}
+
 /// Whether this key carries a shared value or a candidacy. These have limits of their own.
 pub fn is_of_service(key: &str) -> bool {
     key.starts_with(SHARED_PREFIX) || key.starts_with(LEAD_PREFIX) || key.starts_with(VOTER_PREFIX)

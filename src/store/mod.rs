@@ -26,12 +26,13 @@ pub(crate) mod news;
 mod owners;
 mod rejected;
 mod roster;
+pub mod services;
 pub mod shared;
 pub mod statistics;
 
 pub use entries::writer::SetRequest;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -98,6 +99,7 @@ pub struct Store {
     roster: Mutex<roster::Shown>,
     /// The candidacies of this node.
     seats: Mutex<Vec<Arc<leaders::Seat>>>,
+    services: services::Services,
     shared: shared::Shared,
     pub(crate) messages: messages::Messages,
     /// Changes that the engine's services have not seen yet.
@@ -154,6 +156,7 @@ impl Store {
             goals: Mutex::default(),
             roster: Mutex::default(),
             seats: Mutex::default(),
+            services: services::Services::default(),
             shared: shared::Shared::default(),
             messages: messages::Messages::new(&settings, wake_engine),
             roster_key: settings.roster_key.as_str().into(),
@@ -285,6 +288,12 @@ impl Store {
             (&a.entry.head().life.id, a.entry.key()).cmp(&(&b.entry.head().life.id, b.entry.key()))
         });
         found
+    }
+
+    /// What follows `prefix` in the keys of the present members.
+    pub(crate) fn names_under(&self, now: Time, prefix: &str) -> BTreeSet<String> {
+        let found = self.get_prefix(now, None, prefix, false);
+        found.iter().map(|view| view.key()[prefix.len()..].to_owned()).collect()
     }
 
     /// How the values of all present members under `key` merge, as an entry of this node. `None` if

@@ -5,15 +5,16 @@
 
 use std::collections::BTreeMap;
 
+use crate::config::defaults::Behavior;
 use crate::error::{Result, Status, shown};
 use crate::lock::Mutex;
 use crate::model::event::Level;
 use crate::model::metric::Reading;
 use crate::store::Store;
 use crate::store::alerts::one_line;
-use crate::store::entries::entry::Entry;
+use crate::store::entries::entry::{Entry, EntryHead, EntryView};
 use crate::time::Time;
-use crate::wire::value::{Plain, read};
+use crate::wire::value::{Plain, encode, read};
 
 /// Maximum number of keys that are reported at a time, which bounds both memory and the log.
 const KEYS_MAX: usize = 64;
@@ -59,6 +60,17 @@ impl Store {
         drop(all);
         self.warn("shared_value", Level::Warn, Status::WrongType, "store", &warning);
         Ok(Some(warning))
+    }
+
+    /// A shared value as the boolean or number that its text spells, if the level allows that.
+    pub(crate) fn parse_shared(&self, view: &EntryView) -> Option<EntryView> {
+        let parsed = Plain::Text(view.text()?).parsed();
+        let (type_url, value) =
+            encode(parsed.filter(|_| self.settings().has(Behavior::ParsedText))?);
+        let stored = view.entry.head();
+        let head =
+            EntryHead { life: stored.life.clone(), type_url: self.type_url(type_url), ..*stored };
+        Some(EntryView { entry: Entry::new(head, view.key(), &value), ..view.clone() })
     }
 
     /// Forgets the rejected values that have changed, and keeps the others' warning published.

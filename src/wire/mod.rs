@@ -13,6 +13,7 @@ pub mod json;
 pub mod packet;
 pub mod proto;
 mod records;
+pub mod schedule;
 pub mod sealed;
 pub mod segment;
 pub mod shared;

@@ -53,6 +53,18 @@ impl Plain<'_> {
         }
     }
 
+    /// The boolean or number that a text spells, as an operator would type it.
+    pub fn parsed(&self) -> Option<Plain<'static>> {
+        let Plain::Text(text) = self else { return None };
+        let text = text.trim().to_ascii_lowercase();
+        let double = || text.parse().ok().filter(|number: &f64| number.is_finite());
+        match text.as_str() {
+            "true" | "on" | "yes" => Some(Plain::Bool(true)),
+            "false" | "off" | "no" => Some(Plain::Bool(false)),
+            _ => text.parse().ok().map(Plain::Int).or_else(|| double().map(Plain::Double)),
+        }
+    }
+
     /// The number as an integer, if that is exact. Members write whole numbers as either type.
     pub fn as_int(&self) -> Option<i64> {
         const END: f64 = (1u64 << 63) as f64;

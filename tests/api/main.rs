@@ -2,6 +2,7 @@
 
 mod agreement;
 mod alone;
+mod defaults;
 mod drain;
 mod edge_cases;
 mod ffi;
@@ -23,8 +24,10 @@ mod owners;
 mod process;
 mod released;
 mod roster;
+mod schedules;
 mod sealed;
 mod serde;
+mod services;
 mod settings;
 mod shared;
 mod shared_file;

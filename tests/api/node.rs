@@ -474,7 +474,12 @@ fn alerts_dashboard_and_docs_name_existing_metrics() {
             let is_added = name == "cluster_gossip_config_rejected_keys";
             // `serve` adds these, and tests/repo/test_monitoring.py checks them.
             let is_served = ["finding", "service_members"].iter().any(|part| name.contains(part));
-            let exists = is_added || is_served || metrics.contains(&format!("# TYPE {name} "));
+            // These need a registration, and that file checks them too.
+            let is_registered = name.contains("_service_endpoints") || name.contains("_schedule_");
+            let exists = is_added
+                || is_served
+                || is_registered
+                || metrics.contains(&format!("# TYPE {name} "));
             assert!(exists, "{file} names {name}");
         }
     }

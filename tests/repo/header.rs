@@ -215,6 +215,14 @@ fn header_constants_match_library() {
     put("GOSSIP_WAIT_TERM_END", ffi::node::GOSSIP_WAIT_TERM_END.into());
     put("GOSSIP_JOB_ONCE", ffi::leader_job::GOSSIP_JOB_ONCE.into());
     put("GOSSIP_JOB_RETRY", ffi::leader_job::GOSSIP_JOB_RETRY.into());
+    put("GOSSIP_JOB_NO_RETRY", ffi::leader_job::GOSSIP_JOB_NO_RETRY.into());
+    put("GOSSIP_JOIN_DEFAULTS", ffi::node::GOSSIP_JOIN_DEFAULTS.into());
+    put("GOSSIP_JOIN_TIMEOUT_MS", ffi::node::GOSSIP_JOIN_TIMEOUT_MS.into());
+    put("GOSSIP_GET_PARSED", ffi::state::GOSSIP_GET_PARSED.into());
+    put("GOSSIP_SERVICE_CHECKED", ffi::services::GOSSIP_SERVICE_CHECKED.into());
+    put("GOSSIP_SERVICE_NO_PROBE", ffi::services::GOSSIP_SERVICE_NO_PROBE.into());
+    put("GOSSIP_CHECK_INTERVAL_MS", ffi::services::GOSSIP_CHECK_INTERVAL_MS.into());
+    put("GOSSIP_CHECK_TIMEOUT_MS", ffi::services::GOSSIP_CHECK_TIMEOUT_MS.into());
     put("GOSSIP_READER_PLAIN", ffi::queue::GOSSIP_READER_PLAIN.into());
     put("GOSSIP_READER_TRACKED", ffi::queue::GOSSIP_READER_TRACKED.into());
     put("GOSSIP_READER_SERVING", ffi::queue::GOSSIP_READER_SERVING.into());

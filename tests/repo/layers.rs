@@ -54,6 +54,7 @@ const ROOMS: [(&str, &[&str]); 3] = [
         "store",
         &[
             "messages",
+            "services",
             "leaders",
             "rejected",
             "roster",

@@ -47,7 +47,9 @@ const BLOCKING: &[&str] = &[
     "gossip_request",
     "gossip_request_by_key",
     "gossip_run_as_leader",
+    "gossip_service_withdraw",
     "gossip_unsubscribe",
+    "gossip_withdraw",
 ];
 
 /// A C function that returns a status.

@@ -9,7 +9,7 @@ use std::path::Path;
 use cbindgen::{Builder, Config, ItemType};
 
 /// The files of `src/ffi` in the header's order. Statuses and types come before them.
-pub const SECTIONS: [&str; 24] = [
+pub const SECTIONS: [&str; 26] = [
     "setting",
     "config",
     "config_load",
@@ -29,6 +29,8 @@ pub const SECTIONS: [&str; 24] = [
     "owners",
     "leader",
     "leader_job",
+    "schedules",
+    "services",
     "shared",
     "messages",
     "requests",

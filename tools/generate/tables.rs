@@ -1,12 +1,14 @@
 //! The pages of `docs/` on settings and statuses.
 
 use cluster_gossip::config::Profile;
+use cluster_gossip::config::defaults::CHANGES;
 use cluster_gossip::config::table::{GROUPS, Group, ROWS, Setting, find};
 use cluster_gossip::error::Code;
 
 /// The settings that most applications use. Each gets a section, in this order.
-const COMMON: [&str; 15] = [
+const COMMON: [&str; 16] = [
     "cluster",
+    "defaults",
     "bind",
     "seeds",
     "advertise",
@@ -42,6 +44,12 @@ pub fn settings() -> String {
     include_str!("settings.md.in")
         .replace("{all}\n", &all_settings())
         .replace("{profiles}\n", &profiles())
+}
+
+/// `docs/reference/defaults.md`.
+pub fn defaults() -> String {
+    let rows = CHANGES.iter().map(|change| format!("| {} |\n", change.columns.join(" | ")));
+    include_str!("defaults.md.in").replace("{changes}\n", &rows.collect::<String>())
 }
 
 /// A table of the common settings, and a section for each.

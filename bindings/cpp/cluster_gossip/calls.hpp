@@ -220,6 +220,15 @@ gossip_leave(gossip_node node, milliseconds timeout_ms, std::string *why = nullp
     return true;
 }
 
+/// Call this after gossip_leave_nowait if your own wait for GOSSIP_WAIT_LEFT has timed out, because
+/// the process may exit next.
+inline result<void>
+gossip_leave_timed_out(gossip_node node) {
+    const auto status = CLUSTER_GOSSIP_C(gossip_leave_timed_out)(node);
+    if (status != GOSSIP_OK) return last_error(status);
+    return {};
+}
+
 /// Leaves the cluster without waiting.
 inline result<void>
 gossip_leave_nowait(gossip_node node) {
@@ -1139,7 +1148,7 @@ gossip_job_stop(gossip_watch job) {
     return {};
 }
 
-/// Stops all jobs of a node that is about to leave, and waits for their work.
+/// Withdraws the endpoints of a node that is about to leave, stops its jobs, and waits for them.
 inline result<bool>
 gossip_stop_jobs(gossip_node node, milliseconds timeout_ms, std::string *why = nullptr) {
     const auto status = CLUSTER_GOSSIP_C(gossip_stop_jobs)(node, timeout(timeout_ms));
@@ -1154,6 +1163,89 @@ gossip_abandon_leases(gossip_node node) {
     const auto status = CLUSTER_GOSSIP_C(gossip_abandon_leases)(node);
     if (status != GOSSIP_OK) return last_error(status);
     return {};
+}
+
+/// Registers a scheduled job.
+inline result<gossip_watch>
+gossip_watch_schedule(gossip_node node, std::string_view name, const c_string &expression,
+        const c_string &timezone, c_number<std::int64_t> run_timeout_ms,
+        c_number<std::int64_t> deadline_ms) {
+    if (!expression.is_valid()) return expression.refusal("the expression");
+    if (!timezone.is_valid()) return timezone.refusal("the timezone");
+    if (!run_timeout_ms.is_valid()) return run_timeout_ms.refusal("the run_timeout_ms");
+    if (!deadline_ms.is_valid()) return deadline_ms.refusal("the deadline_ms");
+    gossip_watch c_out{};
+    const auto status = CLUSTER_GOSSIP_C(gossip_watch_schedule)(node, data(name), length(name),
+        expression.get(), timezone.get(), run_timeout_ms.get(), deadline_ms.get(), &c_out,
+        nullptr, 0);
+    if (status != GOSSIP_OK) return last_error(status);
+    return c_out;
+}
+
+/// Reads the slot of the run that gossip_term_wait has last returned, in milliseconds since the
+/// Unix epoch.
+inline result<std::int64_t>
+gossip_term_slot(gossip_watch job) {
+    std::int64_t c_slot_ms{};
+    const auto status = CLUSTER_GOSSIP_C(gossip_term_slot)(job, &c_slot_ms);
+    if (status != GOSSIP_OK) return last_error(status);
+    return c_slot_ms;
+}
+
+/// Publishes an endpoint under a service name of 1 to 200 bytes, for as long as it is healthy.
+inline result<gossip_watch>
+gossip_service_register(gossip_node node, std::string_view name, std::string_view endpoint,
+        std::uint32_t flags) {
+    gossip_watch c_out{};
+    const auto status = CLUSTER_GOSSIP_C(gossip_service_register)(node, data(name), length(name),
+        data(endpoint), length(endpoint), flags, &c_out, nullptr, 0);
+    if (status != GOSSIP_OK) return last_error(status);
+    return c_out;
+}
+
+/// Reports the result of a health check: an empty error for a success.
+inline result<void>
+gossip_service_report(gossip_watch service, bytes_view error) {
+    const auto status = CLUSTER_GOSSIP_C(gossip_service_report)(service, data(error),
+        length(error));
+    if (status != GOSSIP_OK) return last_error(status);
+    return {};
+}
+
+/// Withdraws an endpoint for good, and waits up to 1 s until clients have stopped using it.
+inline result<void>
+gossip_service_withdraw(gossip_watch service) {
+    const auto status = CLUSTER_GOSSIP_C(gossip_service_withdraw)(service);
+    if (status != GOSSIP_OK) return last_error(status);
+    return {};
+}
+
+/// Begins an orderly shutdown.
+inline result<void>
+gossip_withdraw(gossip_node node) {
+    const auto status = CLUSTER_GOSSIP_C(gossip_withdraw)(node);
+    if (status != GOSSIP_OK) return last_error(status);
+    return {};
+}
+
+/// Reads the next of a service's endpoints, in turn.
+inline result<std::string>
+gossip_service_pick(gossip_node node, std::string_view name) {
+    gossip_bytes *c_out{};
+    const auto status = CLUSTER_GOSSIP_C(gossip_service_pick)(node, data(name), length(name),
+        &c_out);
+    if (status != GOSSIP_OK) return last_error(status);
+    return take_text(c_out);
+}
+
+/// Lists the distinct healthy endpoints of a service, in column 0 of a table.
+inline result<owned<gossip_table>>
+gossip_service_endpoints(gossip_node node, std::string_view name) {
+    gossip_table *c_out{};
+    const auto status = CLUSTER_GOSSIP_C(gossip_service_endpoints)(node, data(name), length(name),
+        &c_out);
+    if (status != GOSSIP_OK) return last_error(status);
+    return owned<gossip_table>(c_out);
 }
 
 /// Writes a shared value; the arguments are those of gossip_set_with.

@@ -41,6 +41,7 @@
     X(gossip_is_synced) \
     X(gossip_self) \
     X(gossip_leave) \
+    X(gossip_leave_timed_out) \
     X(gossip_leave_nowait) \
     X(gossip_leave_flush) \
     X(gossip_close) \
@@ -189,6 +190,14 @@
     X(gossip_job_stop) \
     X(gossip_stop_jobs) \
     X(gossip_abandon_leases) \
+    X(gossip_watch_schedule) \
+    X(gossip_term_slot) \
+    X(gossip_service_register) \
+    X(gossip_service_report) \
+    X(gossip_service_withdraw) \
+    X(gossip_withdraw) \
+    X(gossip_service_pick) \
+    X(gossip_service_endpoints) \
     X(gossip_share) \
     X(gossip_share_plain) \
     X(gossip_shared_bool) \

@@ -343,6 +343,13 @@ public:
     /// Makes sends and requests fail with GOSSIP_ERR_NOT_READY while this node knows no member
     /// without this setting. Default: off. Allowed: on off.
     result<void> try_require_peer(bool value) { return put("require_peer", setting_text(value)); }
+    /// Level of the default behavior. Default: 1. Allowed: 1..2.
+    result<void> try_defaults(std::uint64_t value) { return put("defaults", setting_text(value)); }
+    /// File that holds the secret, such as a Docker or Kubernetes secret, as an alternative to
+    /// secret. Default: none. Allowed: path of a file.
+    result<void> try_secret_file(std::string_view value) {
+        return put("secret_file", setting_text(value));
+    }
 
 #if CLUSTER_GOSSIP_EXCEPTIONS
     // Throwing forms of the functions above, which can be chained.
@@ -459,6 +466,8 @@ public:
     C &message_grace(std::chrono::milliseconds value) { return checked(try_message_grace(value)); }
     C &secret(std::string_view value) { return checked(try_secret(value)); }
     C &require_peer(bool value) { return checked(try_require_peer(value)); }
+    C &defaults(std::uint64_t value) { return checked(try_defaults(value)); }
+    C &secret_file(std::string_view value) { return checked(try_secret_file(value)); }
 #endif
 
 private:

@@ -751,5 +751,22 @@ namespace ClusterGossip
             get => Typed<bool?>("require_peer");
             set => this["require_peer"] = value;
         }
+
+        /// <summary>Level of the default behavior. Default: 1. Allowed: 1..2.</summary>
+        public int? Defaults
+        {
+            get => Typed<int?>("defaults");
+            set => this["defaults"] = value;
+        }
+
+        /// <summary>
+        /// File that holds the secret, such as a Docker or Kubernetes secret, as an alternative to
+        /// secret. Default: none. Allowed: path of a file.
+        /// </summary>
+        public string? SecretFile
+        {
+            get => Typed<string?>("secret_file");
+            set => this["secret_file"] = value;
+        }
     }
 }

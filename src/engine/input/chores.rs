@@ -81,6 +81,7 @@ impl Engine {
         self.isolation.look(cx);
         self.leases.on_timeout(cx);
         cx.store.review_seats(cx.now, cx.clocks.steady);
+        cx.store.review_services(cx.now);
         self.path_faults.look(cx, &mut self.detector);
         self.alerts.update(cx);
     }

@@ -15,13 +15,21 @@ pub(crate) struct Drain {
     until: Time,
     /// The end of the message flush that follows.
     messages_until: Time,
+    /// The application's own timeout has ended the drain.
+    is_cut_short: bool,
 }
 
 impl Drain {
     pub(super) fn start(cx: &Context) -> Drain {
         cx.store.begin_leaving();
         let messages_until = cx.now + cx.store.flush_time_max();
-        Drain { until: cx.now + cx.settings.leave_timeout, messages_until }
+        Drain { until: cx.now + cx.settings.leave_timeout, messages_until, is_cut_short: false }
+    }
+
+    /// Ends the withdrawal and the drain at `now`.
+    pub(super) fn cut_short(&mut self, now: Time) {
+        self.is_cut_short |= now < self.until;
+        self.until = self.until.min(now);
     }
 
     pub(super) fn due(self) -> Time {
@@ -68,6 +76,10 @@ impl Drain {
             return Drain::finish(cx);
         }
         let timeout = cx.settings.leave_timeout.as_secs_f64();
+        let limit = match self.is_cut_short {
+            true => "the timeout of leave; raise it".to_owned(),
+            false => format!("leave_timeout ({timeout} s); raise leave_timeout"),
+        };
         let unfinished = [
             (
                 cx.store.unhandled_messages(cx.now),
@@ -76,10 +88,7 @@ impl Drain {
             (cx.store.count_requests_in_flight(), "requests of this node got no reply"),
         ];
         for (count, what) in unfinished.into_iter().filter(|(count, _)| *count > 0) {
-            let text = format!(
-                "{count} {what} within leave_timeout ({timeout} s); raise leave_timeout, or make \
-                 the handlers faster"
-            );
+            let text = format!("{count} {what} within {limit}, or make the handlers faster");
             cx.store.warn_of_unfinished_work("leave", text);
         }
         cx.store.refuse_waiting_requests(cx.now);

@@ -110,7 +110,7 @@ impl Config {
     /// Checks the settings against each other, and reads the keys file, without opening a node.
     #[doc(hidden)]
     pub fn validate(&self) -> Result<()> {
-        let mut settings = self.settings()?;
+        let mut settings = self.with_secret_from_file()?.settings()?;
         if !settings.keys_file.is_empty() {
             settings.keys = keys_file::read(&settings.keys_file)?;
         }

@@ -13,6 +13,7 @@ use crate::model::JobOptions;
 use crate::runtime::api::leader::{Candidate, Lead};
 use crate::runtime::api::node::{Node, next_subscription};
 use crate::runtime::api::turn::in_turn;
+use crate::runtime::api::watch::Watch;
 use crate::store::leaders::Seat;
 
 /// A candidacy that holds the lease for as long as its work runs. Use it instead of
@@ -67,14 +68,9 @@ impl Node {
         &self,
         name: &str,
         options: JobOptions,
-        mut work: impl AsyncFnMut(Lead<'_>) -> std::result::Result<(), E>,
+        work: impl AsyncFnMut(Lead<'_>) -> std::result::Result<(), E>,
     ) -> std::result::Result<(), E> {
-        let job = self.leader_job(name, options)?;
-        while let Some(lead) = job.next_term_async().await? {
-            let outcome = catch_panic(async { lead.run(work(lead)).await.unwrap_or(Ok(())) }).await;
-            self.settle_run(&job.seat, lead.term, outcome)?;
-        }
-        Ok(())
+        self.leader_job(name, options)?.run_async(work).await
     }
 
     /// Try-acquire: runs `work` once if this node wins the election, and returns its result.
@@ -97,13 +93,33 @@ impl Node {
     /// # Errors
     /// Those of [`Node::candidate`], but `Banned` only with [`JobOptions::once()`].
     pub fn leader_job(&self, name: &str, options: JobOptions) -> Result<LeaderJob> {
-        let watch = self.watch_job(next_subscription(), name, options)?;
-        let seat = watch.seat()?.clone();
-        Ok(LeaderJob { candidate: Candidate { node: self.clone(), watch }, seat })
+        LeaderJob::new(self, self.watch_job(next_subscription(), name, options)?)
     }
 }
 
 impl LeaderJob {
+    pub(super) fn new(node: &Node, watch: Watch) -> Result<LeaderJob> {
+        let seat = watch.seat()?.clone();
+        Ok(LeaderJob { candidate: Candidate { node: node.clone(), watch }, seat })
+    }
+
+    /// The loop of [`Node::run_as_leader_async`].
+    pub(super) async fn run_async<E: From<Error> + Display>(
+        &self,
+        mut work: impl AsyncFnMut(Lead<'_>) -> std::result::Result<(), E>,
+    ) -> std::result::Result<(), E> {
+        while let Some(lead) = self.next_term_async().await? {
+            let outcome = catch_panic(async { lead.run(work(lead)).await.unwrap_or(Ok(())) }).await;
+            self.candidate.node.settle_run(&self.seat, lead.term, outcome)?;
+        }
+        Ok(())
+    }
+
+    /// Waits for the work of a job that was stopped.
+    pub(super) fn await_work(&self) {
+        self.candidate.node.await_work(&self.seat);
+    }
+
     /// The loop of [`Node::run_as_leader`]. The job is over when this returns.
     ///
     /// # Errors

@@ -6,6 +6,8 @@
 // The crate cannot have this lint with `internals`, which makes every type public.
 #![warn(missing_debug_implementations)]
 
+mod app_metrics;
+mod background;
 pub(in crate::runtime) mod change_stream;
 mod config;
 pub(in crate::runtime) mod consensus;
@@ -19,6 +21,7 @@ mod former;
 pub(crate) mod goal;
 pub(in crate::runtime) mod handles;
 mod heartbeat;
+pub(crate) mod join;
 pub(in crate::runtime) mod key;
 mod leader;
 mod leader_job;
@@ -35,8 +38,10 @@ mod prometheus;
 pub(in crate::runtime) mod query;
 pub(crate) mod report;
 mod roster;
+mod schedules;
 #[cfg(feature = "serde")]
 mod serde;
+mod services;
 pub(in crate::runtime) mod subscription;
 mod terms;
 pub(in crate::runtime) mod topology;
@@ -62,6 +67,8 @@ pub use owners::OwnerOptions;
 pub use query::Query;
 pub use report::Metrics;
 pub use roster::Roster;
+pub use schedules::{Run, ScheduleOptions, ScheduledJob};
+pub use services::{Registration, Service, ServiceOptions};
 pub use subscription::Subscription;
 pub use topology::Topology;
 pub use value::Value;

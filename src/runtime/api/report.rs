@@ -1,16 +1,20 @@
 //! Reports of a node: a page for people, metrics, bans.
 
+use std::collections::BTreeMap;
 use std::fmt::{self, Write};
 
+use crate::config::defaults::Behavior;
 use crate::config::table::ROWS;
 use crate::config::value_of;
 use crate::engine::{Engine, Times};
 use crate::error::Result;
 use crate::model::metric::{Place, Reading};
 use crate::model::{Histogram, MemberStatus, Metric, NodeState};
+use crate::runtime::api::app_metrics::AppMetrics;
 use crate::runtime::api::metric_aliases;
 use crate::runtime::api::prometheus::{self, Series};
 use crate::runtime::task::node_core::Shared;
+use crate::store::services::ServiceEndpoint;
 
 /// Counters and gauges of a node. `Display` writes the text format of Prometheus, in the form that
 /// [`Config::prometheus_flat`](crate::Config::prometheus_flat) chooses.
@@ -38,6 +42,9 @@ pub struct Metrics {
     places: Vec<Place>,
     times: Times,
     queue_ages: Histogram,
+    app: AppMetrics,
+    /// The value of the label that tells the workers of a host apart.
+    worker: Option<u16>,
 }
 
 impl Metrics {
@@ -69,6 +76,8 @@ impl Metrics {
             )
             .placed(Place::FlatOnly),
         ]);
+        let app = AppMetrics::read(&shared.store);
+        all.extend(app.readings());
         metric_aliases::add(&mut all);
         let settings = shared.store.settings();
         Ok(Metrics {
@@ -83,7 +92,16 @@ impl Metrics {
             places: all.iter().map(|reading| reading.place).collect(),
             times,
             queue_ages: shared.store.hub.queue_ages(),
+            app,
+            worker: settings.has(Behavior::WorkerLabel).then(|| shared.local.port()),
         })
+    }
+
+    /// Reports these services instead of those that the node uses. For the dashboard.
+    #[doc(hidden)]
+    pub fn with_services(mut self, services: BTreeMap<String, Vec<ServiceEndpoint>>) -> Metrics {
+        self.app.services = services.into_iter().collect();
+        self
     }
 
     /// Value of the metric with this name.
@@ -148,6 +166,10 @@ impl Metrics {
         let queue_ages = ("queue_age_seconds", help, &self.queue_ages);
         for (name, help, times) in self.times.list().into_iter().chain([queue_ages]) {
             all.extend(prometheus::histogram(name, help, times));
+        }
+        all.extend(self.app.series());
+        if let Some(port) = self.worker {
+            all = all.into_iter().map(|series| series.with("worker", port)).collect();
         }
         all
     }

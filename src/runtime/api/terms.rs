@@ -5,6 +5,7 @@ use std::fmt::Display;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::time::Duration;
 
+use crate::config::defaults::Behavior;
 use crate::error::{Error, Result, Status};
 use crate::model::JobOptions;
 use crate::runtime::api::loops::Caller;
@@ -20,6 +21,7 @@ impl Node {
     pub(crate) fn watch_job(&self, id: u64, name: &str, mut options: JobOptions) -> Result<Watch> {
         options.watchdog.take_if(|timeout| timeout.is_zero());
         options.election = options.election.normalized();
+        options.retry |= self.store()?.settings().has(Behavior::JobRetry) && !options.no_retry;
         self.watch_seat(Seat::for_job(id, name, options), options.election)
     }
 
@@ -121,19 +123,35 @@ impl Node {
         report.goes_on
     }
 
-    /// Stops all jobs, and waits for their work, so that leaving can release their leases. Gives up
-    /// on the work `leave_timeout` after the first call. Returns false if `timeout` passes first.
+    /// Stops all jobs, and waits for their work, so that leaving can release their leases. The time
+    /// for the work counts from the first call. Returns false if `timeout` passes first.
     pub(crate) fn stop_jobs(&self, timeout: Option<Duration>) -> bool {
+        // Clients must not call a node that is only waiting for its jobs.
+        if let Ok(store) = self.store() {
+            store.withdraw_services(clock::now());
+        }
         let is_idle = || !self.store().is_ok_and(|store| store.stop_jobs());
         // Leases are not renewed while a worker thread waits.
         if is_idle() || worker::serves_nodes() {
             return true;
         }
         let (shared, now) = (self.shared(), clock::now());
-        let end = shared.jobs_deadline.get_or_init(|| now + shared.store.settings().leave_timeout);
+        let end =
+            shared.jobs_deadline.get_or_init(|| now + shared.store.settings().job_stop_time());
         let left = end.since(now);
         let wait = timeout.map_or(left, |timeout| timeout.min(left));
         shared.signals.wait(Some(wait), || is_idle().then_some(())).is_some() || wait == left
+    }
+
+    /// Waits for the work of one stopped job, for as long as [`Node::stop_jobs`] would.
+    pub(crate) fn await_work(&self, seat: &Seat) {
+        let (shared, now) = (self.shared(), clock::now());
+        if shared.check().is_ok() && !worker::serves_nodes() {
+            let own_end = now + shared.store.settings().job_stop_time();
+            let left = shared.jobs_deadline.get().unwrap_or(&own_end).since(now);
+            let is_over = || !seat.is_working() || shared.check().is_err();
+            shared.signals.wait(Some(left), || is_over().then_some(()));
+        }
     }
 
     /// Starts to leave once the jobs have stopped. Returns what is left of `timeout`.

@@ -20,6 +20,7 @@ use crate::store::goal::{Goal, GoalWatch};
 use crate::store::leaders::Seat;
 use crate::store::messages::requests::Request;
 use crate::store::messages::sending::Outgoing;
+use crate::store::services::Registration;
 use crate::wire::fields::FieldPath;
 
 /// A condition that a node watches. Must be ended with [`Node::end_watch`].
@@ -42,6 +43,8 @@ enum Condition {
     Leader(Arc<Seat>),
     /// A request has all its replies, or has reached its deadline.
     Request(Arc<Request>),
+    /// An endpoint is withdrawn for good. That is an error, so the wait never succeeds.
+    Service(Arc<Registration>),
 }
 
 /// A condition that holds. For a consensus, the number of the agreement, which is passed to
@@ -52,6 +55,22 @@ impl Watch {
     /// A watch for one wait. It has no events, and need not be ended.
     pub(crate) fn of(goal: Goal) -> Watch {
         Watch { id: 0, condition: Condition::Goal(GoalWatch::new(goal)) }
+    }
+
+    /// A watch that deregisters an endpoint when it ends.
+    pub(crate) fn of_service(id: u64, registration: Arc<Registration>) -> Watch {
+        Watch { id, condition: Condition::Service(registration) }
+    }
+
+    /// The registered endpoint.
+    ///
+    /// # Errors
+    /// `InvalidArgument`: it watches for something else.
+    pub(crate) fn registration(&self) -> Result<&Registration> {
+        match &self.condition {
+            Condition::Service(registration) => Ok(registration),
+            _ => Err(Error::new(Status::InvalidArgument, "this watch is not a service")),
+        }
     }
 
     /// Notes that the host has received an agreement. The next one is another then.
@@ -173,7 +192,7 @@ impl Node {
         // Fails if the node has failed or is closed. Its lease then runs out.
         let _ = self.shared().with_engine(|engine, now| {
             seat.set_abandoned(may_run);
-            self.shared().store.finish_work(now, seat, None);
+            self.shared().store.interrupt_work(now, seat);
             engine.resign(now, seat, &ended());
         });
     }
@@ -228,6 +247,9 @@ impl Node {
             Condition::Goal(goal) => store.end_goal(id, goal, ended()),
             Condition::Leader(seat) => self.resign(seat, false),
             Condition::Request(request) => store.end_request(request),
+            Condition::Service(registration) => {
+                store.deregister_service(clock::now(), registration)
+            }
         }
         store.end_watch(id);
     }
@@ -253,6 +275,7 @@ impl Node {
             },
             Condition::Request(request) if request.has_ended() => Some(Ok((0, None))),
             Condition::Request(_) => store.why_over().map(Err),
+            Condition::Service(it) => self.shared().why_unchecked(it).map(Err),
             Condition::Goal(goal) => Some(goal.look(store)?.map(|()| (0, None))),
             Condition::Leader(seat) => match seat.leads(clock::now) {
                 Err(error) => Some(Err(error)),
@@ -352,6 +375,7 @@ impl Node {
                 })
             }
             Condition::Request(request) => request.explain(),
+            Condition::Service(_) => "the endpoint is still registered".to_owned(),
             Condition::Goal(watch) => goal::missing(self.open_shared()?, watch.goal, waited)?,
             Condition::Leader(seat) => return Err(self.explain_seat(seat)),
         };

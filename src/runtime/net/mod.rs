@@ -16,6 +16,7 @@ mod named;
 mod other_port;
 pub(crate) mod own_ports;
 pub(crate) mod port_label;
+pub(crate) mod probe;
 mod refusal;
 mod reports;
 pub(crate) mod resolve;

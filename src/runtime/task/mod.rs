@@ -11,6 +11,7 @@ pub(crate) mod keys_file;
 pub(crate) mod node_core;
 pub(crate) mod open;
 mod plaintext;
+mod secret_file;
 pub(crate) mod shared_file;
 pub(crate) mod state_file;
 pub(crate) mod stderr;

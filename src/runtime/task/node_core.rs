@@ -32,6 +32,7 @@ use crate::runtime::task::tracer::{self, Tracer};
 use crate::runtime::task::wait::Signals;
 use crate::store::Store;
 use crate::store::members::MemberView;
+use crate::store::services::Registration;
 use crate::time::Time;
 
 /// Part of the library that the runtime's log lines name.
@@ -305,6 +306,14 @@ impl Shared {
             return Err(Status::Failed.into());
         }
         Ok(())
+    }
+
+    /// Why an endpoint needs no further health check, if that is so.
+    pub(crate) fn why_unchecked(&self, registration: &Registration) -> Option<Error> {
+        self.check().err().or_else(|| {
+            let is_withdrawn = registration.is_withdrawn() || self.store.is_leaving();
+            is_withdrawn.then(|| Error::new(Status::Left, "the endpoint is withdrawn"))
+        })
     }
 
     /// Whether the node is closing or has ended.

@@ -7,7 +7,7 @@ use crate::runtime::task::tracer;
 use crate::store::Store;
 
 /// Writes a warning to standard error, unless `log_level` suppresses it.
-pub(super) fn warn(store: &Store, text: &str) {
+pub(crate) fn warn(store: &Store, text: &str) {
     if store.settings().log_level.is_some_and(|level| level >= Level::Warn) {
         // There is nowhere else to report a failed write.
         let _ = stderr().write_all(format!("cluster_gossip: warning: {text}\n").as_bytes());

@@ -248,6 +248,14 @@ pub struct EntryView {
 }
 
 impl EntryView {
+    /// The value, if it is a text.
+    pub(crate) fn text(&self) -> Option<&str> {
+        match crate::wire::value::read(self.entry.type_url(), self.entry.value(), false) {
+            crate::wire::value::Plain::Text(text) => Some(text),
+            _ => None,
+        }
+    }
+
     /// Member id of the owner.
     pub fn member(&self) -> &str {
         self.entry.head().life.id.as_str()

@@ -18,6 +18,7 @@ use crate::store::Store;
 use crate::store::entries::dirty::{Cut, Dirty, Written};
 use crate::store::entries::entry::{Entry, EntryHead, Origin};
 use crate::time::Time;
+use crate::wire::value::{self, Plain};
 
 /// The writer's state. One lock, so that sequence numbers are taken and entries stored in the same
 /// order.
@@ -199,6 +200,13 @@ impl Store {
     pub fn set_reserved(&self, now: Time, key: &str, request: SetRequest<'_>) -> Result<u64> {
         check_key(key)?;
         self.write(now, key, Write::Set(request))
+    }
+
+    /// Sets a text under a reserved key if it differs, or deletes the entry.
+    pub(crate) fn set_reserved_text(&self, now: Time, key: &str, text: Option<&str>) -> Result<()> {
+        let Some(text) = text else { return self.delete_reserved(now, key) };
+        let (type_url, value) = value::encode(Plain::Text(text));
+        self.set_reserved(now, key, SetRequest::if_changed(type_url, &value)).map(drop)
     }
 
     /// Deletes the entry under a reserved key; does nothing if there is none.

@@ -22,9 +22,14 @@ impl Store {
             let waits = error.status() == Status::Banned && seat.outlasts_bans();
             return (!waits).then_some(Err(error));
         }
-        if let Some(tenure) = state.usable().filter(|tenure| now < tenure.until) {
+        let held = state.tenure.as_ref().ok().copied().flatten();
+        if let Some(tenure) = held.filter(|it| now < it.until && state.work.may_start(it.term)) {
             state.work.start(now, tenure.term);
             return Some(Ok(Some(tenure.term)));
+        }
+        // A caller that is waiting does not hang, even if it woke too late for a slot.
+        if state.work.is_scheduled && !state.work.is_job_running() && state.work.finish() {
+            self.news.add(News::CANDIDATES);
         }
         state.work.is_stopped = is_beaten;
         is_beaten.then_some(Ok(None))
@@ -43,12 +48,28 @@ impl Store {
     /// Notes that the work of `term`, or of any term, has returned. Returns the warning that it has
     /// logged if the work keeps returning immediately.
     pub fn finish_work(&self, now: Time, seat: &Seat, term: Option<u64>) -> Option<String> {
+        self.end_work(now, seat, term, self.why_over().is_none())
+    }
+
+    /// Notes that no work runs, although it may not have completed.
+    pub fn interrupt_work(&self, now: Time, seat: &Seat) {
+        self.end_work(now, seat, None, seat.scheduler.is_none());
+    }
+
+    /// `may_lead`: nothing but the end of its lease can have told the work to stop.
+    fn end_work(
+        &self,
+        now: Time,
+        seat: &Seat,
+        term: Option<u64>,
+        may_lead: bool,
+    ) -> Option<String> {
         self.report_overrun(now, seat);
         let mut state = seat.state.lock();
         if term.is_some() && term != state.work.running_term() {
             return None;
         }
-        let held = state.term();
+        let held = state.usable().filter(|it| may_lead && now < it.until).map(|it| it.term);
         let returns_early = state.work.record_return(now, held);
         let has_changed = state.work.finish();
         drop(state);
@@ -73,7 +94,10 @@ impl Store {
     pub(crate) fn stop_job(&self, seat: &Seat) {
         let was_stopped = std::mem::replace(&mut seat.state.lock().work.is_stopped, true);
         if !was_stopped {
-            self.report_seat(seat, leadership::ENDED, "the job was stopped");
+            // A scheduled run continues.
+            if seat.scheduler.is_none() || !seat.is_working() {
+                self.report_seat(seat, leadership::ENDED, "the job was stopped");
+            }
             self.on_intent_changed();
         }
     }
@@ -88,10 +112,16 @@ impl Store {
 
     /// Warns of each job whose work has used up its time to stop.
     pub(crate) fn warn_of_running_jobs(&self) {
-        let timeout = self.settings().leave_timeout.as_secs_f64();
+        let settings = self.settings();
+        let limit = match settings.job_stop_time() {
+            time if time == settings.leave_timeout => {
+                format!("leave_timeout ({} s)", time.as_secs_f64())
+            }
+            time => format!("{} s", time.as_secs()),
+        };
         for seat in self.all_seats().iter().filter(|it| it.state.lock().work.is_job_running()) {
             let text = format!(
-                "the work for {} did not stop within leave_timeout ({timeout} s), so it may \
+                "the work for {} did not stop within {limit}, so it may \
                  overlap with the next leader; make it stop sooner, or raise leave_timeout",
                 shown(&seat.name)
             );

@@ -4,6 +4,7 @@
 pub(super) mod failures;
 mod history;
 mod jobs;
+pub mod schedule;
 mod work;
 
 use std::collections::BTreeMap;
@@ -19,6 +20,8 @@ use crate::model::keys::{LEAD_PREFIX, check_election, lead_key};
 use crate::model::{JobOptions, LeaderOptions, LifeId};
 use crate::store::entries::entry::EntryView;
 use crate::store::events::queue::Note;
+pub use crate::store::leaders::failures::JobFailure;
+use crate::store::leaders::schedule::{Schedule, Scheduler};
 pub use crate::store::leaders::work::Intent;
 use crate::store::leaders::work::Work;
 use crate::store::members::MemberView;
@@ -49,6 +52,7 @@ pub struct Seat {
     /// Name of the election.
     pub name: String,
     state: Mutex<SeatState>,
+    scheduler: Option<Box<Scheduler>>,
 }
 
 /// The tenure and the work share a lock, so that no work starts in a term that is being released.
@@ -68,7 +72,7 @@ impl SeatState {
 
     /// The tenure, unless the work was told to stop.
     fn usable(&self) -> Option<Tenure> {
-        self.tenure.as_ref().ok()?.filter(|tenure| self.work.may_use(tenure.term))
+        self.tenure.as_ref().ok()?.filter(|tenure| self.work.may_continue(tenure.term))
     }
 }
 
@@ -83,9 +87,34 @@ impl Seat {
         Seat::with_work(id, name, Work::new(Some(options)))
     }
 
+    /// A seat whose work runs when a slot is due, for at most `timeout`.
+    pub fn for_schedule(
+        id: u64,
+        name: &str,
+        schedule: Schedule,
+        timeout: Option<Duration>,
+    ) -> Seat {
+        let mut work =
+            Work::new(Some(JobOptions { watchdog: timeout, ..JobOptions::new().retry() }));
+        work.is_scheduled = true;
+        Seat {
+            scheduler: Some(Box::new(Scheduler::new(schedule))),
+            ..Seat::with_work(id, name, work)
+        }
+    }
+
+    /// The slot of the latest scheduled run, in milliseconds since the Unix epoch.
+    pub fn slot(&self) -> Option<i64> {
+        self.state.lock().work.slot
+    }
+
+    pub(crate) fn is_working(&self) -> bool {
+        self.state.lock().work.is_job_running()
+    }
+
     fn with_work(id: u64, name: &str, work: Work) -> Seat {
         let state = SeatState { tenure: Ok(None), work, has_led: false };
-        Seat { id, name: name.to_owned(), state: Mutex::new(state) }
+        Seat { id, name: name.to_owned(), state: Mutex::new(state), scheduler: None }
     }
 
     /// What the engine must do for the application. A change raises `News::CANDIDATES`.

@@ -8,6 +8,9 @@ use crate::model::JobOptions;
 use crate::store::leaders::history::History;
 use crate::time::Time;
 
+/// Time in which the application must start a run that is due. If it does not, it hangs.
+const START_TIMEOUT: Duration = Duration::from_secs(5);
+
 /// What the application needs from the election right now.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Intent {
@@ -27,6 +30,8 @@ pub enum Intent {
 pub(super) enum Failure {
     /// The job campaigns again after this backoff.
     Retried(Duration),
+    /// The record of the job's schedule decides when the run is retried.
+    Scheduled,
     /// The term was already lost, so the job campaigns again. Canceled work often fails with an
     /// error of its own, such as an aborted query or a rejected fencing token.
     AfterTerm,
@@ -36,6 +41,25 @@ pub(super) enum Failure {
     OnlyTerm,
     /// The failure ends a job that was meant to keep running.
     Fatal,
+}
+
+/// A slot of a schedule, from when it is offered to the application until it is recorded.
+#[derive(Debug)]
+pub(super) struct Attempt {
+    pub term: u64,
+    /// In milliseconds since the Unix epoch.
+    pub slot: i64,
+    /// `None` while it runs, and if it was interrupted.
+    pub outcome: Option<Outcome>,
+}
+
+#[derive(Debug, PartialEq, Eq)]
+pub(super) enum Outcome {
+    Succeeded,
+    /// The application has reported this error.
+    Failed(String),
+    /// The application has not started or finished the run in time.
+    Stalled(&'static str),
 }
 
 /// Work that was given a term and has not returned yet.
@@ -62,6 +86,11 @@ pub(super) struct Work {
     pub history: History,
     /// The last term in which a job with the retry option failed or hung, or 0.
     pub failed_term: u64,
+    /// The job runs only when a slot is offered, and keeps its lease between the runs.
+    pub is_scheduled: bool,
+    /// The slot of the latest run that the application has started.
+    pub slot: Option<i64>,
+    attempt: Option<Attempt>,
     running: Option<Running>,
     /// The last term whose job has returned.
     finished: Option<u64>,
@@ -101,7 +130,7 @@ impl Work {
                 return if now < until { Intent::Lead { until } } else { Intent::Release };
             }
         }
-        let Some(watchdog) = self.job.and_then(|job| job.watchdog) else {
+        let Some((watchdog, why)) = self.watchdog() else {
             return Intent::Lead { until: Time::NEVER };
         };
         // Starts at the election, because the application may hang before it takes the term.
@@ -114,7 +143,63 @@ impl Work {
         if self.retries() {
             self.failed_term = term;
         }
-        Intent::Abstain("its work reported no progress within the watchdog timeout")
+        self.conclude(term, Outcome::Stalled(why));
+        Intent::Abstain(why)
+    }
+
+    /// The time within which the application must make progress, and what it means if it does not.
+    fn watchdog(&self) -> Option<(Duration, &'static str)> {
+        let timeout = self.job.and_then(|job| job.watchdog);
+        match (self.is_scheduled, self.running) {
+            (false, _) => {
+                timeout.zip(Some("its work reported no progress within the watchdog timeout"))
+            }
+            (true, Some(_)) => timeout.zip(Some("the run exceeded its timeout")),
+            (true, None) => {
+                self.offered().map(|_| (START_TIMEOUT, "the application did not start the run"))
+            }
+        }
+    }
+
+    fn offered(&self) -> Option<&Attempt> {
+        self.attempt.as_ref().filter(|attempt| attempt.outcome.is_none())
+    }
+
+    /// Whether a slot can be offered in a term that the engine holds.
+    pub(super) fn is_idle(&self, term: u64) -> bool {
+        self.may_use(term) && self.attempt.is_none() && self.running.is_none()
+    }
+
+    pub(super) fn offer(&mut self, now: Time, term: u64, slot: i64) {
+        self.attempt = Some(Attempt { term, slot, outcome: None });
+        self.progress = Some((term, now));
+    }
+
+    /// Sets the outcome of the attempt of `term`, unless it has one.
+    pub(super) fn conclude(&mut self, term: u64, outcome: Outcome) {
+        if let Some(attempt) = self.attempt.as_mut().filter(|attempt| attempt.term == term) {
+            attempt.outcome.get_or_insert(outcome);
+        }
+    }
+
+    /// Removes the attempt if it is over.
+    pub(super) fn take_attempt(&mut self, held: Option<u64>) -> Option<Attempt> {
+        self.attempt.take_if(|attempt| attempt.outcome.is_some() || held != Some(attempt.term))
+    }
+
+    /// Whether work may start in a term that the engine holds.
+    pub(super) fn may_start(&self, term: u64) -> bool {
+        let is_due = || self.offered().is_some_and(|attempt| attempt.term == term);
+        self.may_use(term) && (!self.is_scheduled || is_due())
+    }
+
+    /// Whether work may go on in a term that the engine holds. Stopping a schedule does not cancel
+    /// its run, because an interrupted run would have to be repeated.
+    pub(super) fn may_continue(&self, term: u64) -> bool {
+        match self.is_scheduled {
+            true => self.running_term() == Some(term) && self.stalled != Some(term),
+            false => self.may_use(term),
+        }
     }
 
     /// Whether the application may work in a term that the engine holds.
@@ -156,10 +241,11 @@ impl Work {
             is_overrun_reported: false,
         });
         self.progress = Some((term, now));
+        self.slot = self.attempt.as_ref().map(|attempt| attempt.slot);
     }
 
     pub(super) fn report_progress(&mut self, now: Time, term: u64) {
-        if self.running_term() == Some(term) && self.stalled.is_none() {
+        if self.running_term() == Some(term) && self.stalled.is_none() && !self.is_scheduled {
             self.progress = Some((term, now));
         }
     }
@@ -171,11 +257,14 @@ impl Work {
             running.has_failed = true;
             run_time = now.since(running.started_at);
         }
-        if self.is_stopped {
+        if self.is_scheduled && !is_lost {
+            self.failed_term = self.running_term().unwrap_or(self.failed_term);
+            Failure::Scheduled
+        } else if self.is_stopped {
             Failure::WhileStopping
         } else if self.job.is_none_or(|job| job.once) {
             Failure::OnlyTerm
-        } else if self.retries() {
+        } else if self.retries() && !self.is_scheduled {
             self.failed_term = self.running_term().unwrap_or(self.failed_term);
             Failure::Retried(self.history.back_off(now, run_time))
         } else if is_lost {
@@ -190,14 +279,23 @@ impl Work {
         let Some(run) = self.running.filter(|run| self.job.is_some() && !run.has_failed) else {
             return false;
         };
-        let leads = held == Some(run.term) && self.may_use(run.term);
+        let leads = held == Some(run.term) && self.may_continue(run.term);
+        if self.is_scheduled {
+            // A run that has lost its lease was told to stop, so its return proves nothing.
+            if leads {
+                self.conclude(run.term, Outcome::Succeeded);
+            }
+            return false;
+        }
         self.history.record_success(now, now.since(run.started_at), leads)
     }
 
     /// Notes that no work runs. Returns whether that changes the intent.
     pub(super) fn finish(&mut self) -> bool {
         let term = self.running.take().map(|running| running.term);
-        if self.job.is_some() {
+        let keeps_term =
+            self.attempt.as_ref().is_some_and(|it| it.outcome == Some(Outcome::Succeeded));
+        if self.job.is_some() && !keeps_term {
             self.finished = term.or(self.finished);
         }
         self.stalled.take().or(term).is_some()
@@ -257,6 +355,58 @@ mod tests {
         assert_eq!(work.intent(at(1000), None), LEAD);
         work.start(at(1000), 8);
         assert_eq!(work.fail(at(1000), false), Failure::Retried(2 * SECOND));
+    }
+
+    fn scheduled(options: JobOptions) -> Work {
+        Work { is_scheduled: true, ..Work::new(Some(options.retry())) }
+    }
+
+    fn outcome(work: &mut Work, held: Option<u64>) -> Option<Outcome> {
+        work.take_attempt(held).expect("the attempt is over").outcome
+    }
+
+    #[test]
+    fn schedule_keeps_its_lease_between_runs_and_finishes_a_run_when_stopped() {
+        let mut work = scheduled(JobOptions::new());
+        for (slot, is_stopped) in [(1, false), (2, true)] {
+            assert_eq!(work.intent(at(0), Some(7)), LEAD);
+            assert!(work.is_idle(7) && !work.may_start(7));
+            work.offer(at(0), 7, slot);
+            assert!(work.may_start(7));
+            work.start(at(0), 7);
+            work.is_stopped = is_stopped;
+            assert!(work.may_continue(7));
+            work.record_return(at(1), Some(7));
+            work.finish();
+            assert_eq!(outcome(&mut work, Some(7)), Some(Outcome::Succeeded));
+        }
+        assert_eq!(work.intent(at(2), Some(7)), Intent::Release);
+    }
+
+    #[test]
+    fn scheduled_run_that_returns_after_its_term_is_not_a_success() {
+        let mut work = scheduled(JobOptions::new());
+        work.offer(at(0), 7, 1);
+        work.start(at(0), 7);
+        work.record_return(at(1), None);
+        work.finish();
+        assert_eq!(outcome(&mut work, None), None);
+    }
+
+    #[test]
+    fn schedule_loses_its_lease_if_a_run_does_not_start_or_end_in_time() {
+        for (starts, limit) in [(false, at(5000)), (true, at(60_000))] {
+            let mut work = scheduled(JobOptions::new().watchdog(60 * SECOND));
+            work.offer(at(0), 7, 1);
+            if starts {
+                work.start(at(0), 7);
+                work.report_progress(at(1000), 7);
+            }
+            assert_eq!(work.intent(at(1000), Some(7)), Intent::Lead { until: limit });
+            assert!(matches!(work.intent(limit, Some(7)), Intent::Abstain(_)));
+            assert!(matches!(outcome(&mut work, None), Some(Outcome::Stalled(_))));
+            assert!(matches!(work.intent(limit, None), Intent::Abstain(_)));
+        }
     }
 
     #[test]

@@ -224,6 +224,11 @@ impl Members {
         table.rows.get(nonce).map(|row| table.view(row))
     }
 
+    /// The latest claim about a life.
+    pub(in crate::store) fn claim(&self, nonce: LifeId) -> Option<ClaimRef> {
+        self.table.read().rows.get(nonce).cloned()
+    }
+
     /// The status of a life; `Left` if it is unknown.
     pub fn status(&self, nonce: LifeId) -> MemberStatus {
         self.table.read().status(nonce).unwrap_or(MemberStatus::Left)

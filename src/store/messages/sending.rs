@@ -262,9 +262,8 @@ impl Store {
     /// Whether an open request rides out an outage of its receiver. By default, a request to all
     /// members does not, because one lost host would delay the replies of the others.
     fn waits_in_grace(&self, to: To<'_>) -> bool {
-        let settings = self.settings();
-        // The default grace of a backplane must not delay a failure that its caller relies on.
-        let is_chosen = settings.is_message_grace_explicit || !settings.backplane;
+        // A default grace must not delay a failure that the caller relies on.
+        let is_chosen = !self.settings().has_implied_grace();
         to.is_with_grace() || is_chosen && !to.is_broadcast()
     }
 

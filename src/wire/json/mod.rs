@@ -10,3 +10,4 @@ mod syntax;
 
 pub use normal::{Item, items, normal, quoted};
 pub use syntax::check;
+pub(super) use syntax::valid_events;

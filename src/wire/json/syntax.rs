@@ -23,7 +23,7 @@ pub fn check(bytes: &[u8]) -> Result<(), Error> {
 }
 
 /// The brackets, names and plain values of a text; `None` if it is no JSON.
-pub(super) fn valid_events(text: &str) -> Option<impl Iterator<Item = JsonEvent<'_>>> {
+pub(in crate::wire) fn valid_events(text: &str) -> Option<impl Iterator<Item = JsonEvent<'_>>> {
     wrong_at(text).is_none().then(|| events(text).flatten())
 }
 

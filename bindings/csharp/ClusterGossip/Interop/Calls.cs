@@ -192,6 +192,16 @@ namespace ClusterGossip.Interop
             Errors.Check(status);
         }
 
+        /// <summary>
+        /// Call this after gossip_leave_nowait if your own wait for GOSSIP_WAIT_LEFT has timed out,
+        /// because the process may exit next.
+        /// </summary>
+        internal static void gossip_leave_timed_out(Node node)
+        {
+            int status = TryCalls.gossip_leave_timed_out(node);
+            Errors.Check(status);
+        }
+
         /// <summary>Leaves the cluster without waiting.</summary>
         internal static void gossip_leave_nowait(Node node)
         {
@@ -993,7 +1003,8 @@ namespace ClusterGossip.Interop
         }
 
         /// <summary>
-        /// Stops all jobs of a node that is about to leave, and waits for their work.
+        /// Withdraws the endpoints of a node that is about to leave, stops its jobs, and waits for
+        /// them.
         /// </summary>
         internal static void gossip_stop_jobs(Node node, int timeoutMs)
         {
@@ -1009,6 +1020,81 @@ namespace ClusterGossip.Interop
         {
             int status = TryCalls.gossip_abandon_leases(node);
             Errors.Check(status);
+        }
+
+        /// <summary>Registers a scheduled job.</summary>
+        internal static WatchHandle gossip_watch_schedule(Node node, string name,
+            string expression, string timezone, TimeSpan? runTimeout, TimeSpan? deadline)
+        {
+            int status = TryCalls.gossip_watch_schedule(node, name, expression, timezone,
+                runTimeout, deadline, out WatchHandle result);
+            Errors.Check(status);
+            return result;
+        }
+
+        /// <summary>
+        /// Reads the slot of the run that gossip_term_wait has last returned, in milliseconds since
+        /// the Unix epoch.
+        /// </summary>
+        internal static long gossip_term_slot(ulong job)
+        {
+            int status = TryCalls.gossip_term_slot(job, out long slotMs);
+            Errors.Check(status);
+            return slotMs;
+        }
+
+        /// <summary>
+        /// Publishes an endpoint under a service name of 1 to 200 bytes, for as long as it is
+        /// healthy.
+        /// </summary>
+        internal static WatchHandle gossip_service_register(Node node, string name,
+            string endpoint, uint flags)
+        {
+            int status = TryCalls.gossip_service_register(node, name, endpoint, flags,
+                out WatchHandle result);
+            Errors.Check(status);
+            return result;
+        }
+
+        /// <summary>Reports the result of a health check: an empty error for a success.</summary>
+        internal static void gossip_service_report(ulong service, Bytes error)
+        {
+            int status = TryCalls.gossip_service_report(service, error);
+            Errors.Check(status);
+        }
+
+        /// <summary>
+        /// Withdraws an endpoint for good, and waits up to 1 s until clients have stopped using it.
+        /// </summary>
+        internal static void gossip_service_withdraw(ulong service)
+        {
+            int status = TryCalls.gossip_service_withdraw(service);
+            Errors.Check(status);
+        }
+
+        /// <summary>Begins an orderly shutdown.</summary>
+        internal static void gossip_withdraw(Node node)
+        {
+            int status = TryCalls.gossip_withdraw(node);
+            Errors.Check(status);
+        }
+
+        /// <summary>Reads the next of a service's endpoints, in turn.</summary>
+        internal static byte[] gossip_service_pick(Node node, string name)
+        {
+            int status = TryCalls.gossip_service_pick(node, name, out byte[] result);
+            Errors.Check(status);
+            return result;
+        }
+
+        /// <summary>
+        /// Lists the distinct healthy endpoints of a service, in column 0 of a table.
+        /// </summary>
+        internal static List<Row> gossip_service_endpoints(Node node, string name)
+        {
+            int status = TryCalls.gossip_service_endpoints(node, name, out List<Row> result);
+            Errors.Check(status);
+            return result;
         }
 
         /// <summary>Writes a shared value; the arguments are those of gossip_set_with.</summary>
@@ -1525,6 +1611,15 @@ namespace ClusterGossip.Interop
         {
             int status;
             status = Native.gossip_leave(node.NativeId, timeoutMs);
+            GC.KeepAlive(node);
+            return status;
+        }
+
+        [MethodImpl(MethodImplOptions.NoInlining)]
+        internal static int gossip_leave_timed_out(Node node)
+        {
+            int status;
+            status = Native.gossip_leave_timed_out(node.NativeId);
             GC.KeepAlive(node);
             return status;
         }
@@ -2746,6 +2841,133 @@ namespace ClusterGossip.Interop
             int status;
             status = Native.gossip_abandon_leases(node.NativeId);
             GC.KeepAlive(node);
+            return status;
+        }
+
+        [MethodImpl(MethodImplOptions.NoInlining)]
+        internal static int gossip_watch_schedule(Node node, string name, string expression,
+            string timezone, TimeSpan? runTimeout, TimeSpan? deadline, out WatchHandle result)
+        {
+            Scratch scratch = Scratch.Current;
+            Arguments.RefuseNull(name == null, nameof(name));
+            Bytes nameUtf8 = scratch.Encode(0, name, "the name");
+            Arguments.RefuseNull(expression == null, nameof(expression));
+            Bytes expressionUtf8 = scratch.Terminated(1, expression, "the expression");
+            Arguments.RefuseNull(timezone == null, nameof(timezone));
+            Bytes timezoneUtf8 = scratch.Terminated(2, timezone, "the timezone");
+            result = new WatchHandle();
+            ulong resultRaw = default;
+            int status;
+            fixed (byte* nameAt = nameUtf8, expressionAt = expressionUtf8,
+                timezoneAt = timezoneUtf8)
+            {
+                status = Native.gossip_watch_schedule(node.NativeId, nameAt,
+                    (UIntPtr)(uint)nameUtf8.Length, expressionAt, timezoneAt,
+                    (long)Arguments.Milliseconds(runTimeout, long.MaxValue, nameof(runTimeout)),
+                    (long)Arguments.Milliseconds(deadline, long.MaxValue, nameof(deadline)),
+                    &resultRaw, null, UIntPtr.Zero);
+            }
+            GC.KeepAlive(node);
+            result.Own(resultRaw);
+            return status;
+        }
+
+        [MethodImpl(MethodImplOptions.NoInlining)]
+        internal static int gossip_term_slot(ulong job, out long slotMs)
+        {
+            long slotMsRaw = default;
+            int status;
+            status = Native.gossip_term_slot(job, &slotMsRaw);
+            slotMs = slotMsRaw;
+            return status;
+        }
+
+        [MethodImpl(MethodImplOptions.NoInlining)]
+        internal static int gossip_service_register(Node node, string name, string endpoint,
+            uint flags, out WatchHandle result)
+        {
+            Scratch scratch = Scratch.Current;
+            Arguments.RefuseNull(name == null, nameof(name));
+            Bytes nameUtf8 = scratch.Encode(0, name, "the name");
+            Arguments.RefuseNull(endpoint == null, nameof(endpoint));
+            Bytes endpointUtf8 = scratch.Encode(1, endpoint, "the endpoint");
+            result = new WatchHandle();
+            ulong resultRaw = default;
+            int status;
+            fixed (byte* nameAt = nameUtf8, endpointAt = endpointUtf8)
+            {
+                status = Native.gossip_service_register(node.NativeId, nameAt,
+                    (UIntPtr)(uint)nameUtf8.Length, endpointAt,
+                    (UIntPtr)(uint)endpointUtf8.Length, flags, &resultRaw, null, UIntPtr.Zero);
+            }
+            GC.KeepAlive(node);
+            result.Own(resultRaw);
+            return status;
+        }
+
+        [MethodImpl(MethodImplOptions.NoInlining)]
+        internal static int gossip_service_report(ulong service, Bytes error)
+        {
+            Arguments.RefuseNull(error.IsNull, nameof(error));
+            int status;
+            fixed (byte* errorAt = error)
+            {
+                status = Native.gossip_service_report(service, errorAt,
+                    (UIntPtr)(uint)error.Length);
+            }
+            return status;
+        }
+
+        [MethodImpl(MethodImplOptions.NoInlining)]
+        internal static int gossip_service_withdraw(ulong service)
+        {
+            int status;
+            status = Native.gossip_service_withdraw(service);
+            return status;
+        }
+
+        [MethodImpl(MethodImplOptions.NoInlining)]
+        internal static int gossip_withdraw(Node node)
+        {
+            int status;
+            status = Native.gossip_withdraw(node.NativeId);
+            GC.KeepAlive(node);
+            return status;
+        }
+
+        [MethodImpl(MethodImplOptions.NoInlining)]
+        internal static int gossip_service_pick(Node node, string name, out byte[] result)
+        {
+            Scratch scratch = Scratch.Current;
+            Arguments.RefuseNull(name == null, nameof(name));
+            Bytes nameUtf8 = scratch.Encode(0, name, "the name");
+            IntPtr resultRaw = default;
+            int status;
+            fixed (byte* nameAt = nameUtf8)
+            {
+                status = Native.gossip_service_pick(node.NativeId, nameAt,
+                    (UIntPtr)(uint)nameUtf8.Length, &resultRaw);
+            }
+            GC.KeepAlive(node);
+            result = status == 0 ? TakeBytes(resultRaw) : null!;
+            return status;
+        }
+
+        [MethodImpl(MethodImplOptions.NoInlining)]
+        internal static int gossip_service_endpoints(Node node, string name, out List<Row> result)
+        {
+            Scratch scratch = Scratch.Current;
+            Arguments.RefuseNull(name == null, nameof(name));
+            Bytes nameUtf8 = scratch.Encode(0, name, "the name");
+            IntPtr resultRaw = default;
+            int status;
+            fixed (byte* nameAt = nameUtf8)
+            {
+                status = Native.gossip_service_endpoints(node.NativeId, nameAt,
+                    (UIntPtr)(uint)nameUtf8.Length, &resultRaw);
+            }
+            GC.KeepAlive(node);
+            result = status == 0 ? Row.Read(resultRaw) : null!;
             return status;
         }
 

@@ -27,6 +27,14 @@ namespace ClusterGossip.Interop
         internal const uint SettingSecret = 0x2;
 
         /// <summary>
+        /// The value of the setting `defaults` with which a binding's `join` opens its node.
+        /// </summary>
+        internal const int JoinDefaults = 2;
+
+        /// <summary>The time for which `join` waits until its node is synced.</summary>
+        internal const int JoinTimeoutMs = 15000;
+
+        /// <summary>
         /// Format: the protobuf message cluster.gossip.GossipState, as Proto.Actor encodes it.
         /// </summary>
         internal const int FormatProtobuf = 1;
@@ -131,6 +139,12 @@ namespace ClusterGossip.Interop
         /// returning a partial result.
         /// </summary>
         internal const uint GetSynced = 0x8;
+
+        /// <summary>
+        /// Flag of gossip_get with GOSSIP_GET_SHARED: if the node has defaults=2, a text that
+        /// spells a boolean or a number, such as "false", is returned as that value.
+        /// </summary>
+        internal const uint GetParsed = 0x10;
 
         /// <summary>
         /// Flag of gossip_set_with and gossip_set_plain: write nothing if the entry already has
@@ -257,9 +271,34 @@ namespace ClusterGossip.Interop
         /// <summary>
         /// Flag of a job: a failure of the work does not end it. The node logs the failure,
         /// releases the lease, and campaigns again after a backoff of 1 s that doubles up to 30 s.
-        /// It has no effect together with GOSSIP_JOB_ONCE.
+        /// It has no effect together with GOSSIP_JOB_ONCE. With defaults=2, this is the default.
         /// </summary>
         internal const int JobRetry = 2;
+
+        /// <summary>Flag of a job: a failure of the work ends it, even with defaults=2.</summary>
+        internal const int JobNoRetry = 256;
+
+        /// <summary>
+        /// Flag of gossip_service_register: you confirm the endpoint's health with
+        /// gossip_service_report.
+        /// </summary>
+        internal const int ServiceChecked = 1;
+
+        /// <summary>
+        /// Flag of gossip_service_register: publish the endpoint without connecting to it first, as
+        /// is necessary behind NAT.
+        /// </summary>
+        internal const int ServiceNoProbe = 2;
+
+        /// <summary>
+        /// The time to wait between one gossip_service_report and the next check.
+        /// </summary>
+        internal const int CheckIntervalMs = 2000;
+
+        /// <summary>
+        /// The time after which to cancel a health check, if you can, and report it as failed.
+        /// </summary>
+        internal const int CheckTimeoutMs = 5000;
 
         /// <summary>
         /// Flag of gossip_share and gossip_share_plain: writes a default, which loses to every real
@@ -498,6 +537,13 @@ namespace ClusterGossip.Interop
         /// </summary>
         [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
         internal static extern int gossip_leave(ulong node, int timeoutMs);
+
+        /// <summary>
+        /// Call this after gossip_leave_nowait if your own wait for GOSSIP_WAIT_LEFT has timed out,
+        /// because the process may exit next.
+        /// </summary>
+        [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
+        internal static extern int gossip_leave_timed_out(ulong node);
 
         /// <summary>Leaves the cluster without waiting.</summary>
         [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
@@ -1352,7 +1398,8 @@ namespace ClusterGossip.Interop
         internal static extern int gossip_job_stop(ulong job);
 
         /// <summary>
-        /// Stops all jobs of a node that is about to leave, and waits for their work.
+        /// Withdraws the endpoints of a node that is about to leave, stops its jobs, and waits for
+        /// them.
         /// </summary>
         [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
         internal static extern int gossip_stop_jobs(ulong node, int timeoutMs);
@@ -1363,6 +1410,55 @@ namespace ClusterGossip.Interop
         /// </summary>
         [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
         internal static extern int gossip_abandon_leases(ulong node);
+
+        /// <summary>Registers a scheduled job.</summary>
+        [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
+        internal static extern int gossip_watch_schedule(
+            ulong node, byte* name, UIntPtr nameLen, byte* expression, byte* timezone, long
+            runTimeoutMs, long deadlineMs, ulong* @out, byte* errbuf, UIntPtr errbufLen);
+
+        /// <summary>
+        /// Reads the slot of the run that gossip_term_wait has last returned, in milliseconds since
+        /// the Unix epoch.
+        /// </summary>
+        [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
+        internal static extern int gossip_term_slot(ulong job, long* slotMs);
+
+        /// <summary>
+        /// Publishes an endpoint under a service name of 1 to 200 bytes, for as long as it is
+        /// healthy.
+        /// </summary>
+        [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
+        internal static extern int gossip_service_register(
+            ulong node, byte* name, UIntPtr nameLen, byte* endpoint, UIntPtr endpointLen, uint
+            flags, ulong* @out, byte* errbuf, UIntPtr errbufLen);
+
+        /// <summary>Reports the result of a health check: an empty error for a success.</summary>
+        [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
+        internal static extern int gossip_service_report(
+            ulong service, byte* error, UIntPtr errorLen);
+
+        /// <summary>
+        /// Withdraws an endpoint for good, and waits up to 1 s until clients have stopped using it.
+        /// </summary>
+        [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
+        internal static extern int gossip_service_withdraw(ulong service);
+
+        /// <summary>Begins an orderly shutdown.</summary>
+        [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
+        internal static extern int gossip_withdraw(ulong node);
+
+        /// <summary>Reads the next of a service's endpoints, in turn.</summary>
+        [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
+        internal static extern int gossip_service_pick(
+            ulong node, byte* name, UIntPtr nameLen, IntPtr* @out);
+
+        /// <summary>
+        /// Lists the distinct healthy endpoints of a service, in column 0 of a table.
+        /// </summary>
+        [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
+        internal static extern int gossip_service_endpoints(
+            ulong node, byte* name, UIntPtr nameLen, IntPtr* @out);
 
         /// <summary>Writes a shared value; the arguments are those of gossip_set_with.</summary>
         [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]

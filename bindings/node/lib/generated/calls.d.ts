@@ -41,6 +41,7 @@ export declare namespace gossip_leave {
     var poll: (node: number, timeoutMs: number) => true | undefined;
     var async: (node: number, timeoutMs: number) => Promise<true | undefined>;
 }
+export declare function gossip_leave_timed_out(node: number): void;
 export declare function gossip_leave_nowait(node: number): void;
 export declare function gossip_leave_flush(node: number): void;
 export declare namespace gossip_leave_flush {
@@ -179,6 +180,20 @@ export declare namespace gossip_stop_jobs {
     var async: (node: number, timeoutMs: number) => Promise<true | undefined>;
 }
 export declare function gossip_abandon_leases(node: number): void;
+export declare function gossip_watch_schedule(node: number, name: string, expression: string, timezone: string, runTimeoutMs: number, deadlineMs: number): number;
+export declare function gossip_term_slot(job: number): number;
+export declare function gossip_service_register(node: number, name: string, endpoint: string, flags: number | bigint): number;
+export declare function gossip_service_report(service: number, error: string | Uint8Array): void;
+export declare function gossip_service_withdraw(service: number): void;
+export declare namespace gossip_service_withdraw {
+    var async: (service: number) => Promise<boolean>;
+}
+export declare function gossip_withdraw(node: number): void;
+export declare namespace gossip_withdraw {
+    var async: (node: number) => Promise<boolean>;
+}
+export declare function gossip_service_pick(node: number, name: string): Buffer;
+export declare function gossip_service_endpoints(node: number, name: string): Row[];
 export declare function gossip_share(node: number, key: string, typeUrl: string, value: string | Uint8Array, ttlMs: number, flags: number | bigint): bigint;
 export declare function gossip_share_plain(node: number, key: string, valueKind: number | bigint, value: string | Uint8Array, ttlMs: number, flags: number | bigint): bigint;
 export declare function gossip_shared_bool(node: number, key: string): number;

@@ -57,6 +57,7 @@ exports.gossip_state = gossip_state;
 exports.gossip_is_synced = gossip_is_synced;
 exports.gossip_self = gossip_self;
 exports.gossip_leave = gossip_leave;
+exports.gossip_leave_timed_out = gossip_leave_timed_out;
 exports.gossip_leave_nowait = gossip_leave_nowait;
 exports.gossip_leave_flush = gossip_leave_flush;
 exports.gossip_close = gossip_close;
@@ -147,6 +148,14 @@ exports.gossip_term_done = gossip_term_done;
 exports.gossip_job_stop = gossip_job_stop;
 exports.gossip_stop_jobs = gossip_stop_jobs;
 exports.gossip_abandon_leases = gossip_abandon_leases;
+exports.gossip_watch_schedule = gossip_watch_schedule;
+exports.gossip_term_slot = gossip_term_slot;
+exports.gossip_service_register = gossip_service_register;
+exports.gossip_service_report = gossip_service_report;
+exports.gossip_service_withdraw = gossip_service_withdraw;
+exports.gossip_withdraw = gossip_withdraw;
+exports.gossip_service_pick = gossip_service_pick;
+exports.gossip_service_endpoints = gossip_service_endpoints;
 exports.gossip_share = gossip_share;
 exports.gossip_share_plain = gossip_share_plain;
 exports.gossip_shared_bool = gossip_shared_bool;
@@ -253,6 +262,7 @@ const state_ = declare("gossip_state", "int32", ["uint64", "void *"]);
 const is_synced_ = declare("gossip_is_synced", "int32", ["uint64", "void *"]);
 const self_ = declare("gossip_self", "int32", ["uint64", "void *"]);
 const leave_ = declare("gossip_leave", "int32", ["uint64", "int32"]);
+const leave_timed_out_ = declare("gossip_leave_timed_out", "int32", ["uint64"]);
 const leave_nowait_ = declare("gossip_leave_nowait", "int32", ["uint64"]);
 const leave_flush_ = declare("gossip_leave_flush", "int32", ["uint64"]);
 const close_ = declare("gossip_close", "int32", ["uint64"]);
@@ -392,6 +402,18 @@ const term_done_ = declare("gossip_term_done", "int32", ["uint64", "uint64"]);
 const job_stop_ = declare("gossip_job_stop", "int32", ["uint64"]);
 const stop_jobs_ = declare("gossip_stop_jobs", "int32", ["uint64", "int32"]);
 const abandon_leases_ = declare("gossip_abandon_leases", "int32", ["uint64"]);
+const watch_schedule_ = declare("gossip_watch_schedule", "int32", ["uint64", "str", "size_t",
+    "str", "str", "int64", "int64", "void *", "void *", "size_t"]);
+const term_slot_ = declare("gossip_term_slot", "int32", ["uint64", "void *"]);
+const service_register_ = declare("gossip_service_register", "int32", ["uint64", "str", "size_t",
+    "str", "size_t", "uint32", "void *", "void *", "size_t"]);
+const service_report_ = declare("gossip_service_report", "int32", ["uint64", "void *", "size_t"]);
+const service_withdraw_ = declare("gossip_service_withdraw", "int32", ["uint64"]);
+const withdraw_ = declare("gossip_withdraw", "int32", ["uint64"]);
+const service_pick_ = declare("gossip_service_pick", "int32", ["uint64", "str", "size_t",
+    "void *"]);
+const service_endpoints_ = declare("gossip_service_endpoints", "int32", ["uint64", "str",
+    "size_t", "void *"]);
 const share_ = declare("gossip_share", "int32", ["uint64", "str", "size_t", "str", "void *",
     "size_t", "int64", "uint32", "void *", "void *", "size_t"]);
 const share_plain_ = declare("gossip_share_plain", "int32", ["uint64", "str", "size_t", "int32",
@@ -678,6 +700,11 @@ gossip_leave.async = async (node, timeoutMs) => {
         throw failure(status);
     return true;
 };
+function gossip_leave_timed_out(node) {
+    const status = leave_timed_out_(node);
+    if (status !== 0)
+        throw failure(status, (0, exports.gossip_last_error)(status));
+}
 function gossip_leave_nowait(node) {
     const status = leave_nowait_(node);
     if (status !== 0)
@@ -1452,6 +1479,73 @@ function gossip_abandon_leases(node) {
     const status = abandon_leases_(node);
     if (status !== 0)
         throw failure(status, (0, exports.gossip_last_error)(status));
+}
+function gossip_watch_schedule(node, name, expression, timezone, runTimeoutMs, deadlineMs) {
+    name = (0, convert_1.utf8)(name, "the name");
+    expression = (0, convert_1.cString)(expression, "the expression");
+    timezone = (0, convert_1.cString)(timezone, "the timezone");
+    const status = watch_schedule_(node, name, Buffer.byteLength(name), expression, timezone, (0, convert_1.integer)((0, convert_1.millis)(runTimeoutMs, "the run_timeout"), -(2 ** 63), 2 ** 63, "the run_timeout"), (0, convert_1.integer)((0, convert_1.millis)(deadlineMs, "the deadline"), -(2 ** 63), 2 ** 63, "the deadline"), out0, null, 0);
+    if (status !== 0)
+        throw failure(status, (0, exports.gossip_last_error)(status));
+    return Number(out0[0]);
+}
+function gossip_term_slot(job) {
+    const status = term_slot_(job, out0);
+    if (status !== 0)
+        throw failure(status, (0, exports.gossip_last_error)(status));
+    return Number(BigInt.asIntN(64, out0[0]));
+}
+function gossip_service_register(node, name, endpoint, flags) {
+    name = (0, convert_1.utf8)(name, "the name");
+    endpoint = (0, convert_1.utf8)(endpoint, "the endpoint");
+    const status = service_register_(node, name, Buffer.byteLength(name), endpoint, Buffer.byteLength(endpoint), (0, convert_1.integer)(flags, 0, 2 ** 32, "the flags"), out0, null, 0);
+    if (status !== 0)
+        throw failure(status, (0, exports.gossip_last_error)(status));
+    return Number(out0[0]);
+}
+function gossip_service_report(service, error) {
+    error = (0, convert_1.bytes)(error, "the error");
+    const status = service_report_(service, error, error.byteLength);
+    if (status !== 0)
+        throw failure(status, (0, exports.gossip_last_error)(status));
+}
+function gossip_service_withdraw(service) {
+    const status = service_withdraw_(service);
+    if (status !== 0)
+        throw failure(status, (0, exports.gossip_last_error)(status));
+}
+const service_withdraw_async = (0, node_util_1.promisify)(service_withdraw_.async);
+gossip_service_withdraw.async = async (service) => {
+    const status = await service_withdraw_async(service);
+    if (status !== 0)
+        throw failure(status);
+    return true;
+};
+function gossip_withdraw(node) {
+    const status = withdraw_(node);
+    if (status !== 0)
+        throw failure(status, (0, exports.gossip_last_error)(status));
+}
+const withdraw_async = (0, node_util_1.promisify)(withdraw_.async);
+gossip_withdraw.async = async (node) => {
+    const status = await withdraw_async(node);
+    if (status !== 0)
+        throw failure(status);
+    return true;
+};
+function gossip_service_pick(node, name) {
+    name = (0, convert_1.utf8)(name, "the name");
+    const status = service_pick_(node, name, Buffer.byteLength(name), out0);
+    if (status !== 0)
+        throw failure(status, (0, exports.gossip_last_error)(status));
+    return takeBytes(out0[0]);
+}
+function gossip_service_endpoints(node, name) {
+    name = (0, convert_1.utf8)(name, "the name");
+    const status = service_endpoints_(node, name, Buffer.byteLength(name), out0);
+    if (status !== 0)
+        throw failure(status, (0, exports.gossip_last_error)(status));
+    return takeTable(out0[0]);
 }
 function gossip_share(node, key, typeUrl, value, ttlMs, flags) {
     key = (0, convert_1.utf8)(key, "the key");

@@ -4,6 +4,8 @@ export declare const ERRBUF = 512;
 export declare const ABI_VERSION = 1;
 export declare const SETTING_LIVE = 1;
 export declare const SETTING_SECRET = 2;
+export declare const JOIN_DEFAULTS = 2;
+export declare const JOIN_TIMEOUT_MS = 15000;
 export declare const FORMAT_PROTOBUF = 1;
 export declare const FORMAT_JSON = 2;
 export declare const FORMAT_PROMETHEUS = 3;
@@ -23,6 +25,7 @@ export declare const GET_DEPARTED = 1;
 export declare const GET_PREFIX = 2;
 export declare const GET_SHARED = 4;
 export declare const GET_SYNCED = 8;
+export declare const GET_PARSED = 16;
 export declare const SET_IF_CHANGED = 1;
 export declare const VALUE_NONE = 0;
 export declare const VALUE_BYTES = 1;
@@ -54,6 +57,11 @@ export declare const LEADER_BEGUN = 1;
 export declare const LEADER_ENDED = 2;
 export declare const JOB_ONCE = 1;
 export declare const JOB_RETRY = 2;
+export declare const JOB_NO_RETRY = 256;
+export declare const SERVICE_CHECKED = 1;
+export declare const SERVICE_NO_PROBE = 2;
+export declare const CHECK_INTERVAL_MS = 2000;
+export declare const CHECK_TIMEOUT_MS = 5000;
 export declare const SHARE_DEFAULT = 2;
 export declare const SUB_REPLIES = 32;
 export declare const SEND_ANY = 1;
@@ -210,6 +218,11 @@ export interface GetFlags {
      * returning a partial result.
      */
     synced?: boolean;
+    /**
+     * Flag of gossip_get with GOSSIP_GET_SHARED: if the node has defaults=2, a text that spells a
+     * boolean or a number, such as "false", is returned as that value.
+     */
+    parsed?: boolean;
 }
 export declare const getFlags: (options: GetFlags) => number;
 export interface JobFlags {
@@ -221,9 +234,11 @@ export interface JobFlags {
     /**
      * Flag of a job: a failure of the work does not end it. The node logs the failure, releases the
      * lease, and campaigns again after a backoff of 1 s that doubles up to 30 s. It has no effect
-     * together with GOSSIP_JOB_ONCE.
+     * together with GOSSIP_JOB_ONCE. With defaults=2, this is the default.
      */
     retry?: boolean;
+    /** Flag of a job: a failure of the work ends it, even with defaults=2. */
+    noRetry?: boolean;
 }
 export declare const jobFlags: (options: JobFlags) => number;
 export interface OwnersFlags {

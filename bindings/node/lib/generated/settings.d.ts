@@ -322,6 +322,13 @@ export interface Settings extends LiveSettings {
      * this setting. Default: off. Allowed: on off.
      */
     requirePeer?: boolean | undefined;
+    /** Level of the default behavior. Default: 1. Allowed: 1..2. */
+    defaults?: number | undefined;
+    /**
+     * File that holds the secret, such as a Docker or Kubernetes secret, as an alternative to secret.
+     * Default: none. Allowed: path of a file.
+     */
+    secretFile?: string | undefined;
 }
 /** Describes all settings of the loaded library. */
 export declare const settings: () => {

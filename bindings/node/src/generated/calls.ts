@@ -91,6 +91,7 @@ const state_ = declare("gossip_state", "int32", ["uint64", "void *"]);
 const is_synced_ = declare("gossip_is_synced", "int32", ["uint64", "void *"]);
 const self_ = declare("gossip_self", "int32", ["uint64", "void *"]);
 const leave_ = declare("gossip_leave", "int32", ["uint64", "int32"]);
+const leave_timed_out_ = declare("gossip_leave_timed_out", "int32", ["uint64"]);
 const leave_nowait_ = declare("gossip_leave_nowait", "int32", ["uint64"]);
 const leave_flush_ = declare("gossip_leave_flush", "int32", ["uint64"]);
 const close_ = declare("gossip_close", "int32", ["uint64"]);
@@ -230,6 +231,18 @@ const term_done_ = declare("gossip_term_done", "int32", ["uint64", "uint64"]);
 const job_stop_ = declare("gossip_job_stop", "int32", ["uint64"]);
 const stop_jobs_ = declare("gossip_stop_jobs", "int32", ["uint64", "int32"]);
 const abandon_leases_ = declare("gossip_abandon_leases", "int32", ["uint64"]);
+const watch_schedule_ = declare("gossip_watch_schedule", "int32", ["uint64", "str", "size_t",
+  "str", "str", "int64", "int64", "void *", "void *", "size_t"]);
+const term_slot_ = declare("gossip_term_slot", "int32", ["uint64", "void *"]);
+const service_register_ = declare("gossip_service_register", "int32", ["uint64", "str", "size_t",
+  "str", "size_t", "uint32", "void *", "void *", "size_t"]);
+const service_report_ = declare("gossip_service_report", "int32", ["uint64", "void *", "size_t"]);
+const service_withdraw_ = declare("gossip_service_withdraw", "int32", ["uint64"]);
+const withdraw_ = declare("gossip_withdraw", "int32", ["uint64"]);
+const service_pick_ = declare("gossip_service_pick", "int32", ["uint64", "str", "size_t",
+  "void *"]);
+const service_endpoints_ = declare("gossip_service_endpoints", "int32", ["uint64", "str",
+  "size_t", "void *"]);
 const share_ = declare("gossip_share", "int32", ["uint64", "str", "size_t", "str", "void *",
   "size_t", "int64", "uint32", "void *", "void *", "size_t"]);
 const share_plain_ = declare("gossip_share_plain", "int32", ["uint64", "str", "size_t", "int32",
@@ -512,6 +525,11 @@ gossip_leave.async = async (node: number, timeoutMs: number) => {
   if (status !== 0) throw failure(status);
   return true;
 };
+
+export function gossip_leave_timed_out(node: number): void {
+  const status: number = leave_timed_out_(node);
+  if (status !== 0) throw failure(status, gossip_last_error(status));
+}
 
 export function gossip_leave_nowait(node: number): void {
   const status: number = leave_nowait_(node);
@@ -1351,6 +1369,78 @@ gossip_stop_jobs.async = async (node: number, timeoutMs: number) => {
 export function gossip_abandon_leases(node: number): void {
   const status: number = abandon_leases_(node);
   if (status !== 0) throw failure(status, gossip_last_error(status));
+}
+
+export function gossip_watch_schedule(node: number, name: string, expression: string,
+    timezone: string, runTimeoutMs: number, deadlineMs: number): number {
+  name = utf8(name, "the name");
+  expression = cString(expression, "the expression");
+  timezone = cString(timezone, "the timezone");
+  const status: number = watch_schedule_(node, name, Buffer.byteLength(name), expression,
+    timezone,
+    integer(millis(runTimeoutMs, "the run_timeout"), -(2 ** 63), 2 ** 63, "the run_timeout"),
+    integer(millis(deadlineMs, "the deadline"), -(2 ** 63), 2 ** 63, "the deadline"), out0,
+    null, 0);
+  if (status !== 0) throw failure(status, gossip_last_error(status));
+  return Number(out0[0]!);
+}
+
+export function gossip_term_slot(job: number): number {
+  const status: number = term_slot_(job, out0);
+  if (status !== 0) throw failure(status, gossip_last_error(status));
+  return Number(BigInt.asIntN(64, out0[0]!));
+}
+
+export function gossip_service_register(node: number, name: string, endpoint: string,
+    flags: number | bigint): number {
+  name = utf8(name, "the name");
+  endpoint = utf8(endpoint, "the endpoint");
+  const status: number = service_register_(node, name, Buffer.byteLength(name), endpoint,
+    Buffer.byteLength(endpoint), integer(flags, 0, 2 ** 32, "the flags"), out0, null, 0);
+  if (status !== 0) throw failure(status, gossip_last_error(status));
+  return Number(out0[0]!);
+}
+
+export function gossip_service_report(service: number, error: string | Uint8Array): void {
+  error = bytes(error, "the error");
+  const status: number = service_report_(service, error, error.byteLength);
+  if (status !== 0) throw failure(status, gossip_last_error(status));
+}
+
+export function gossip_service_withdraw(service: number): void {
+  const status: number = service_withdraw_(service);
+  if (status !== 0) throw failure(status, gossip_last_error(status));
+}
+const service_withdraw_async = promisify(service_withdraw_.async);
+gossip_service_withdraw.async = async (service: number) => {
+  const status: number = await service_withdraw_async(service);
+  if (status !== 0) throw failure(status);
+  return true;
+};
+
+export function gossip_withdraw(node: number): void {
+  const status: number = withdraw_(node);
+  if (status !== 0) throw failure(status, gossip_last_error(status));
+}
+const withdraw_async = promisify(withdraw_.async);
+gossip_withdraw.async = async (node: number) => {
+  const status: number = await withdraw_async(node);
+  if (status !== 0) throw failure(status);
+  return true;
+};
+
+export function gossip_service_pick(node: number, name: string): Buffer {
+  name = utf8(name, "the name");
+  const status: number = service_pick_(node, name, Buffer.byteLength(name), out0);
+  if (status !== 0) throw failure(status, gossip_last_error(status));
+  return takeBytes(out0[0]!);
+}
+
+export function gossip_service_endpoints(node: number, name: string): Row[] {
+  name = utf8(name, "the name");
+  const status: number = service_endpoints_(node, name, Buffer.byteLength(name), out0);
+  if (status !== 0) throw failure(status, gossip_last_error(status));
+  return takeTable(out0[0]!);
 }
 
 export function gossip_share(node: number, key: string, typeUrl: string,

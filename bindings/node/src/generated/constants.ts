@@ -6,6 +6,8 @@ export const ERRBUF = 512;
 export const ABI_VERSION = 1;
 export const SETTING_LIVE = 0x1;
 export const SETTING_SECRET = 0x2;
+export const JOIN_DEFAULTS = 2;
+export const JOIN_TIMEOUT_MS = 15000;
 export const FORMAT_PROTOBUF = 1;
 export const FORMAT_JSON = 2;
 export const FORMAT_PROMETHEUS = 3;
@@ -25,6 +27,7 @@ export const GET_DEPARTED = 0x1;
 export const GET_PREFIX = 0x2;
 export const GET_SHARED = 0x4;
 export const GET_SYNCED = 0x8;
+export const GET_PARSED = 0x10;
 export const SET_IF_CHANGED = 0x1;
 export const VALUE_NONE = 0;
 export const VALUE_BYTES = 1;
@@ -56,6 +59,11 @@ export const LEADER_BEGUN = 1;
 export const LEADER_ENDED = 2;
 export const JOB_ONCE = 1;
 export const JOB_RETRY = 2;
+export const JOB_NO_RETRY = 256;
+export const SERVICE_CHECKED = 1;
+export const SERVICE_NO_PROBE = 2;
+export const CHECK_INTERVAL_MS = 2000;
+export const CHECK_TIMEOUT_MS = 5000;
 export const SHARE_DEFAULT = 2;
 export const SUB_REPLIES = 0x20;
 export const SEND_ANY = 0x1;
@@ -263,6 +271,11 @@ export interface GetFlags {
    * returning a partial result.
    */
   synced?: boolean;
+  /**
+   * Flag of gossip_get with GOSSIP_GET_SHARED: if the node has defaults=2, a text that spells a
+   * boolean or a number, such as "false", is returned as that value.
+   */
+  parsed?: boolean;
 }
 export const getFlags = (options: GetFlags): number => {
   named(options);
@@ -270,7 +283,8 @@ export const getFlags = (options: GetFlags): number => {
     (options.departed ? 0x1 : 0) |
     (options.prefix ? 0x2 : 0) |
     (options.shared ? 0x4 : 0) |
-    (options.synced ? 0x8 : 0)
+    (options.synced ? 0x8 : 0) |
+    (options.parsed ? 0x10 : 0)
   );
 };
 
@@ -283,15 +297,18 @@ export interface JobFlags {
   /**
    * Flag of a job: a failure of the work does not end it. The node logs the failure, releases the
    * lease, and campaigns again after a backoff of 1 s that doubles up to 30 s. It has no effect
-   * together with GOSSIP_JOB_ONCE.
+   * together with GOSSIP_JOB_ONCE. With defaults=2, this is the default.
    */
   retry?: boolean;
+  /** Flag of a job: a failure of the work ends it, even with defaults=2. */
+  noRetry?: boolean;
 }
 export const jobFlags = (options: JobFlags): number => {
   named(options);
   return (
     (options.once ? 1 : 0) |
-    (options.retry ? 2 : 0)
+    (options.retry ? 2 : 0) |
+    (options.noRetry ? 256 : 0)
   );
 };
 

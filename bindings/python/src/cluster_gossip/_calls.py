@@ -248,6 +248,15 @@ def gossip_leave(node: Id, timeout_ms: int) -> None:
         raise _marshal.error(status)
 
 
+# Call this after gossip_leave_nowait if your own wait for GOSSIP_WAIT_LEFT has timed out, because
+# the process may exit next.
+def gossip_leave_timed_out(node: Id) -> None:
+    library = load()
+    status = library.gossip_leave_timed_out(node)
+    if status:
+        raise _marshal.error(status)
+
+
 # Leaves the cluster without waiting.
 def gossip_leave_nowait(node: Id) -> None:
     library = load()
@@ -1762,7 +1771,7 @@ def gossip_job_stop(job: Id) -> None:
         raise _marshal.error(status)
 
 
-# Stops all jobs of a node that is about to leave, and waits for their work.
+# Withdraws the endpoints of a node that is about to leave, stops its jobs, and waits for them.
 def gossip_stop_jobs(node: Id, timeout_ms: int) -> None:
     library = load()
     if type(timeout_ms) is not int or not 0 <= timeout_ms < 1 << 30:
@@ -1783,6 +1792,150 @@ def gossip_abandon_leases(node: Id) -> None:
     status = library.gossip_abandon_leases(node)
     if status:
         raise _marshal.error(status)
+
+
+# Registers a scheduled job.
+def gossip_watch_schedule(
+    node: Id,
+    name: str | bytes,
+    expression: str,
+    timezone: str,
+    run_timeout_ms: int,
+    deadline_ms: int,
+    out: ctypes.c_uint64,
+) -> None:
+    library = load()
+    if type(name) is str:
+        name = name.encode()
+    elif type(name) is not bytes:
+        name = _marshal.c_bytes("the name", name)
+    if type(run_timeout_ms) is not int or not 0 <= run_timeout_ms < 1 << 30:
+        run_timeout_ms = _marshal.integer("run_timeout_ms", run_timeout_ms, ctypes.c_int64)
+    if type(deadline_ms) is not int or not 0 <= deadline_ms < 1 << 30:
+        deadline_ms = _marshal.integer("deadline_ms", deadline_ms, ctypes.c_int64)
+    status = library.gossip_watch_schedule(
+        node,
+        name,
+        len(name),
+        _marshal.c_text("the expression", expression),
+        _marshal.c_text("the timezone", timezone),
+        run_timeout_ms,
+        deadline_ms,
+        out,
+        None,
+        0,
+    )
+    if status:
+        raise _marshal.error(status)
+
+
+# Reads the slot of the run that gossip_term_wait has last returned, in milliseconds since the Unix
+# epoch.
+def gossip_term_slot(job: Id) -> int:
+    library = load()
+    slot_ms = ctypes.c_int64()
+    status = library.gossip_term_slot(job, slot_ms)
+    if status:
+        raise _marshal.error(status)
+    return slot_ms.value
+
+
+# Publishes an endpoint under a service name of 1 to 200 bytes, for as long as it is healthy.
+def gossip_service_register(
+    node: Id,
+    name: str | bytes,
+    endpoint: str | bytes,
+    flags: int,
+    out: ctypes.c_uint64,
+) -> None:
+    library = load()
+    if type(name) is str:
+        name = name.encode()
+    elif type(name) is not bytes:
+        name = _marshal.c_bytes("the name", name)
+    if type(endpoint) is str:
+        endpoint = endpoint.encode()
+    elif type(endpoint) is not bytes:
+        endpoint = _marshal.c_bytes("the endpoint", endpoint)
+    if type(flags) is not int or not 0 <= flags < 1 << 30:
+        flags = _marshal.integer("flags", flags, ctypes.c_uint32)
+    status = library.gossip_service_register(
+        node,
+        name,
+        len(name),
+        endpoint,
+        len(endpoint),
+        flags,
+        out,
+        None,
+        0,
+    )
+    if status:
+        raise _marshal.error(status)
+
+
+# Reports the result of a health check: an empty error for a success.
+def gossip_service_report(service: Id, error: str | bytes) -> None:
+    library = load()
+    if type(error) is str:
+        error = error.encode()
+    elif type(error) is not bytes:
+        error = _marshal.c_bytes("the error", error)
+    status = library.gossip_service_report(service, error, len(error))
+    if status:
+        raise _marshal.error(status)
+
+
+# Withdraws an endpoint for good, and waits up to 1 s until clients have stopped using it.
+def gossip_service_withdraw(service: Id) -> None:
+    library = load()
+    status = library.gossip_service_withdraw(service)
+    if status:
+        raise _marshal.error(status)
+
+
+# Begins an orderly shutdown.
+def gossip_withdraw(node: Id) -> None:
+    library = load()
+    status = library.gossip_withdraw(node)
+    if status:
+        raise _marshal.error(status)
+
+
+# Reads the next of a service's endpoints, in turn.
+def gossip_service_pick(node: Id, name: str | bytes) -> bytes:
+    library = load()
+    if type(name) is str:
+        name = name.encode()
+    elif type(name) is not bytes:
+        name = _marshal.c_bytes("the name", name)
+    out = ctypes.c_void_p()
+    try:
+        status = library.gossip_service_pick(node, name, len(name), out)
+        if status:
+            raise _marshal.error(status)
+        data = _marshal.copy_bytes(library.gossip_bytes_data, out)
+    finally:
+        library.gossip_bytes_free(out)
+    return data
+
+
+# Lists the distinct healthy endpoints of a service, in column 0 of a table.
+def gossip_service_endpoints(node: Id, name: str | bytes) -> list[Row]:
+    library = load()
+    if type(name) is str:
+        name = name.encode()
+    elif type(name) is not bytes:
+        name = _marshal.c_bytes("the name", name)
+    out = ctypes.c_void_p()
+    try:
+        status = library.gossip_service_endpoints(node, name, len(name), out)
+        if status:
+            raise _marshal.error(status)
+        data = _marshal.copy_rows(library, out)
+    finally:
+        library.gossip_table_free(out)
+    return data
 
 
 # Writes a shared value; the arguments are those of gossip_set_with.

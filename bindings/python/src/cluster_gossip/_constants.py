@@ -79,6 +79,10 @@ ABI_VERSION = 1
 SETTING_LIVE = 0x1
 #: Flag of a setting: its value is never shown.
 SETTING_SECRET = 0x2
+#: The value of the setting `defaults` with which a binding's `join` opens its node.
+JOIN_DEFAULTS = 2
+#: The time for which `join` waits until its node is synced.
+JOIN_TIMEOUT_MS = 15000
 #: Format: the protobuf message cluster.gossip.GossipState, as Proto.Actor encodes it.
 FORMAT_PROTOBUF = 1
 #: Format: JSON in UTF-8.
@@ -130,6 +134,9 @@ GET_SHARED = 0x4
 #: Flag of gossip_get: fail with GOSSIP_ERR_NOT_READY unless the node is synced, instead of
 #: returning a partial result.
 GET_SYNCED = 0x8
+#: Flag of gossip_get with GOSSIP_GET_SHARED: if the node has defaults=2, a text that spells a
+#: boolean or a number, such as "false", is returned as that value.
+GET_PARSED = 0x10
 #: Flag of gossip_set_with and gossip_set_plain: write nothing if the entry already has this type
 #: and value, and neither has a time to live.
 SET_IF_CHANGED = 0x1
@@ -215,8 +222,19 @@ LEADER_ENDED = 2
 JOB_ONCE = 1
 #: Flag of a job: a failure of the work does not end it. The node logs the failure, releases the
 #: lease, and campaigns again after a backoff of 1 s that doubles up to 30 s. It has no effect
-#: together with GOSSIP_JOB_ONCE.
+#: together with GOSSIP_JOB_ONCE. With defaults=2, this is the default.
 JOB_RETRY = 2
+#: Flag of a job: a failure of the work ends it, even with defaults=2.
+JOB_NO_RETRY = 256
+#: Flag of gossip_service_register: you confirm the endpoint's health with gossip_service_report.
+SERVICE_CHECKED = 1
+#: Flag of gossip_service_register: publish the endpoint without connecting to it first, as is
+#: necessary behind NAT.
+SERVICE_NO_PROBE = 2
+#: The time to wait between one gossip_service_report and the next check.
+CHECK_INTERVAL_MS = 2000
+#: The time after which to cancel a health check, if you can, and report it as failed.
+CHECK_TIMEOUT_MS = 5000
 #: Flag of gossip_share and gossip_share_plain: writes a default, which loses to every real write or
 #: deletion of the key, earlier or later. Does nothing if the key has a value or was deleted. A node
 #: that is not synced yet accepts the default, and writes it when it is. ttl_ms must be 0. *seq is 0

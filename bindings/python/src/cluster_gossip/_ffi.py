@@ -99,6 +99,9 @@ FUNCTIONS: Dict[str, Tuple[Any, Tuple[Any, ...]]] = {
     # Leaves the cluster: announces the departure, waits for acknowledgements, and flushes: it waits
     # until a member that stays holds the shared values, journals and bans of this node.
     "gossip_leave": (c_int32, (c_uint64, c_int32)),
+    # Call this after gossip_leave_nowait if your own wait for GOSSIP_WAIT_LEFT has timed out,
+    # because the process may exit next.
+    "gossip_leave_timed_out": (c_int32, (c_uint64,)),
     # Leaves the cluster without waiting.
     "gossip_leave_nowait": (c_int32, (c_uint64,)),
     # Leaves the cluster, and waits only for the flush of gossip_leave.
@@ -633,10 +636,54 @@ FUNCTIONS: Dict[str, Tuple[Any, Tuple[Any, ...]]] = {
     "gossip_term_done": (c_int32, (c_uint64, c_uint64)),
     # Ends a job without waiting.
     "gossip_job_stop": (c_int32, (c_uint64,)),
-    # Stops all jobs of a node that is about to leave, and waits for their work.
+    # Withdraws the endpoints of a node that is about to leave, stops its jobs, and waits for them.
     "gossip_stop_jobs": (c_int32, (c_uint64, c_int32)),
     # Lets the leases of plain candidates run out when the node leaves, instead of releasing them.
     "gossip_abandon_leases": (c_int32, (c_uint64,)),
+    # Registers a scheduled job.
+    "gossip_watch_schedule": (
+        c_int32,
+        (
+            c_uint64,
+            c_char_p,
+            c_size_t,
+            c_char_p,
+            c_char_p,
+            c_int64,
+            c_int64,
+            POINTER(c_uint64),
+            c_void_p,
+            c_size_t,
+        ),
+    ),
+    # Reads the slot of the run that gossip_term_wait has last returned, in milliseconds since the
+    # Unix epoch.
+    "gossip_term_slot": (c_int32, (c_uint64, POINTER(c_int64))),
+    # Publishes an endpoint under a service name of 1 to 200 bytes, for as long as it is healthy.
+    "gossip_service_register": (
+        c_int32,
+        (
+            c_uint64,
+            c_char_p,
+            c_size_t,
+            c_char_p,
+            c_size_t,
+            c_uint32,
+            POINTER(c_uint64),
+            c_void_p,
+            c_size_t,
+        ),
+    ),
+    # Reports the result of a health check: an empty error for a success.
+    "gossip_service_report": (c_int32, (c_uint64, c_void_p, c_size_t)),
+    # Withdraws an endpoint for good, and waits up to 1 s until clients have stopped using it.
+    "gossip_service_withdraw": (c_int32, (c_uint64,)),
+    # Begins an orderly shutdown.
+    "gossip_withdraw": (c_int32, (c_uint64,)),
+    # Reads the next of a service's endpoints, in turn.
+    "gossip_service_pick": (c_int32, (c_uint64, c_char_p, c_size_t, POINTER(c_void_p))),
+    # Lists the distinct healthy endpoints of a service, in column 0 of a table.
+    "gossip_service_endpoints": (c_int32, (c_uint64, c_char_p, c_size_t, POINTER(c_void_p))),
     # Writes a shared value; the arguments are those of gossip_set_with.
     "gossip_share": (
         c_int32,

@@ -219,6 +219,11 @@ class Settings(TypedDict, total=False):
     #: Makes sends and requests fail with GOSSIP_ERR_NOT_READY while this node knows no member
     #: without this setting. Default: off. Allowed: on off.
     require_peer: Optional[Union[bool, str]]
+    #: Level of the default behavior. Default: 1. Allowed: 1..2.
+    defaults: Optional[int]
+    #: File that holds the secret, such as a Docker or Kubernetes secret, as an alternative to
+    #: secret. Default: none. Allowed: path of a file.
+    secret_file: Optional[str]
 
 
 class LiveSettings(TypedDict, total=False):

@@ -152,6 +152,8 @@ impl Election {
             self.voter.withdraw(cx);
             return Ok(now + round_time(office.options.lease));
         }
+        // Before the intent, so that a run is recorded before its lease is released.
+        let schedule_at = cx.store.step_schedule(cx.now, cx.clocks, &office.seat);
         // This can expire the watchdog, which counts as a failure.
         let intent = office.seat.intent(now);
         office.report_failure(cx);
@@ -172,7 +174,7 @@ impl Election {
             _ => self.vote.step(cx, &mut self.voter, office, numbers),
         };
         Ok(match office.seat.intent(now) {
-            Intent::Lead { until } => next.min(until),
+            Intent::Lead { until } => next.min(until).min(schedule_at),
             _ => next,
         })
     }
@@ -204,6 +206,7 @@ impl Election {
         let gap = resumed.map(|former| now.since(former.ended_at));
         self.vacant_since = self.vacant_since.zip(gap).map(|(since, gap)| since + gap);
         self.is_entered = true;
+        cx.store.publish_schedule(cx.now, &office.seat, true);
         office.publish(cx);
         Ok(())
     }

@@ -5,11 +5,14 @@ use std::task::Poll;
 use std::time::Duration;
 
 use super::Node;
+use crate::engine::Engine;
 use crate::error::{Error, Result, Status};
+use crate::model::event::Level;
 use crate::runtime::api::loops::Caller;
 use crate::runtime::api::turn::in_turn;
 use crate::runtime::host::blocking::Job;
 use crate::runtime::host::{clock, worker};
+use crate::runtime::task::node_core::TARGET;
 use crate::store::goal::Goal;
 
 /// Leaving and closing.
@@ -18,8 +21,8 @@ impl Node {
     /// member that stays holds this node's shared values, journals and bans.
     /// `timeout` `None` waits as long as the setting `leave_timeout` allows.
     ///
-    /// Leader jobs are stopped first. Their work gets up to `leave_timeout` to return; after that
-    /// its lease runs out instead of being released.
+    /// Leader jobs are stopped first. Their work gets up to `leave_timeout` to return, or 25 s at
+    /// level 2 of `defaults`; after that its lease runs out instead of being released.
     ///
     /// Callbacks, loops over [listeners](Node::listen) and this node's open requests then get up to
     /// `leave_timeout` to finish, and can use the whole API meanwhile. A warning counts the
@@ -31,7 +34,23 @@ impl Node {
     /// or its last writes may be lost.
     pub fn leave(&self, timeout: Option<Duration>) -> Result<()> {
         let timeout = self.leave_after_jobs(timeout)?;
-        self.wait_explained(Goal::Left, timeout)
+        let result = self.wait_explained(Goal::Left, timeout);
+        if result.is_err() {
+            // The first error says more.
+            let _ = self.on_leave_timeout();
+        }
+        result
+    }
+
+    /// Called when the application stops waiting for the departure.
+    pub(crate) fn on_leave_timeout(&self) -> Result<()> {
+        let shared = self.open_shared()?;
+        if shared.with_engine(Engine::on_leave_timeout)? {
+            let text = "leave has timed out before the departure was announced, so an immediate \
+                        exit looks like a crash; allow more time, or set defaults=2";
+            shared.store.warn("leave", Level::Warn, Status::Timeout, TARGET, text);
+        }
+        Ok(())
     }
 
     /// [`Node::leave`] without blocking the thread.
@@ -67,6 +86,7 @@ impl Node {
     pub fn leave_nowait(&self) -> Result<()> {
         let shared = self.open_shared()?;
         shared.store.thaw();
+        shared.store.withdraw_services(clock::now());
         let are_jobs_overdue = shared.jobs_deadline.get().is_some_and(|end| *end <= clock::now());
         if are_jobs_overdue && !shared.store.is_leaving() {
             shared.store.warn_of_running_jobs();

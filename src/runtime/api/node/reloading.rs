@@ -22,9 +22,9 @@ impl Node {
     /// # Errors
     /// `BadSetting`, as for [`Node::open`] and [`Node::reconfigure`]; no setting changes then.
     pub fn reload(&self, config: &Config) -> Result<Reloaded> {
-        let mut found = Reloaded::default();
+        let (config, mut found) = (config.with_secret_from_file()?, Reloaded::default());
         self.open_shared()?.reconfigure(|settings| {
-            found = reload(settings, config)?;
+            found = reload(settings, &config)?;
             Ok(())
         })?;
         Ok(found)

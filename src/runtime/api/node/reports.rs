@@ -10,6 +10,7 @@ use crate::model::Listing;
 use crate::runtime::api::entry::Entry;
 use crate::runtime::api::report::{self, Metrics};
 use crate::runtime::host::clock;
+use crate::store::leaders::JobFailure;
 
 /// Settings and reports.
 impl Node {
@@ -52,7 +53,9 @@ impl Node {
     pub fn reset_setting(&self, name: &str) -> Result<()> {
         self.open_shared()?.reconfigure(|settings| {
             let default = settings.default_of(config::find(name)?);
-            config::apply_live(settings, name, default)
+            config::apply_live(settings, name, default)?;
+            settings.is_leave_timeout_explicit &= name != "leave_timeout";
+            Ok(())
         })
     }
 
@@ -112,6 +115,12 @@ impl Node {
     pub fn shared_versions(&self) -> Result<Vec<Entry>> {
         let versions = self.current_store(false)?.shared_versions(clock::now())?;
         Ok(versions.into_iter().map(Entry::new).collect())
+    }
+
+    /// The last failure of each leader job on each present member, within a day. For the dashboard.
+    #[doc(hidden)]
+    pub fn job_failures(&self) -> Result<Vec<JobFailure>> {
+        Ok(self.current_store(false)?.last_job_failures(clock::now()))
     }
 
     /// Ids of the members in the order of the hash ring, banned ones included. Each member probes

@@ -193,14 +193,16 @@ impl Node {
         &self,
         key: &str,
         expected: &str,
-        convert: impl FnOnce(&Entry) -> Option<T>,
+        convert: impl Fn(&Entry) -> Option<T>,
     ) -> Result<Option<T>> {
-        let found = match self.get_shared(key) {
+        let found = match self.read_shared(key, false) {
             Err(error) if error.status() == Status::NotReady => None,
-            found => found?,
+            found => found?.pop(),
         };
-        let Some(entry) = found else { return Ok(None) };
-        let converted = convert(&entry);
+        let Some(view) = found else { return Ok(None) };
+        let entry = Entry::new(view.clone());
+        let parsed = || self.shared().store.parse_shared(&view).map(Entry::new);
+        let converted = convert(&entry).or_else(|| convert(&parsed()?));
         if converted.is_none() {
             // Fails only if the node was closed meanwhile.
             let _ = self.reject_shared(key, entry.seq(), expected);

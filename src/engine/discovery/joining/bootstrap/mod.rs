@@ -17,6 +17,7 @@ use std::time::Duration;
 
 use rand::seq::IndexedRandom;
 
+use crate::config::defaults::Behavior;
 use crate::engine::context::Context;
 use crate::engine::discovery::joining::seed::{Seed, present};
 use crate::engine::link::outbox::Target;
@@ -144,7 +145,9 @@ impl Bootstrap {
             now: cx.now,
             since: self.since.unwrap_or(cx.now),
             timeout: cx.settings.bootstrap_timeout,
-            is_strict: cx.settings.has_registry() || cx.settings.is_bootstrap_timeout_explicit,
+            is_strict: cx.settings.has_registry()
+                || cx.settings.is_bootstrap_timeout_explicit
+                || cx.settings.has(Behavior::StrictBootstrap),
             position: facts::position(cx, seeds, &members),
             search_end: self.search_end,
             worker_deadline: is_publisher.then(|| self.worker_deadline(cx)),

@@ -1,0 +1,158 @@
+//! services: endpoints that are published while they are healthy
+
+use std::ffi::{c_char, c_void};
+
+use super::objects::NodeObject;
+use super::table::guard_table;
+use super::types::{gossip_bytes, gossip_node, gossip_status, gossip_table, gossip_watch};
+use super::watch::{add, find};
+use crate::ffi::support::guard::{guard, guard_err, guard_quick};
+use crate::ffi::support::handle;
+use crate::ffi::support::input::{self, SETTINGS_MAX, bytes, out, sized_text};
+use crate::ffi::support::row::Row;
+use crate::runtime::api::watch::Watch;
+use crate::runtime::host::clock;
+use crate::store::services::{CHECK_INTERVAL, CHECK_TIMEOUT};
+
+/// Flag of gossip_service_register: you confirm the endpoint's health with gossip_service_report.
+pub const GOSSIP_SERVICE_CHECKED: u32 = 1;
+/// Flag of gossip_service_register: publish the endpoint without connecting to it first, as is
+/// necessary behind NAT.
+pub const GOSSIP_SERVICE_NO_PROBE: u32 = 2;
+/// The time to wait between one gossip_service_report and the next check.
+pub const GOSSIP_CHECK_INTERVAL_MS: i32 = 2000;
+/// The time after which to cancel a health check, if you can, and report it as failed.
+pub const GOSSIP_CHECK_TIMEOUT_MS: i32 = 5000;
+
+const _: () = assert!(GOSSIP_CHECK_INTERVAL_MS as u128 == CHECK_INTERVAL.as_millis());
+const _: () = assert!(GOSSIP_CHECK_TIMEOUT_MS as u128 == CHECK_TIMEOUT.as_millis());
+
+/// Publishes an endpoint under a service name of 1 to 200 bytes, for as long as it is healthy.
+///
+/// The endpoint is a URL, "host:port" or any other line of text. An empty or wildcard host, as in
+/// "http://:8080", stands for this node's address. An endpoint with a TCP port is first published
+/// when it accepts a connection. flags: GOSSIP_SERVICE_*.
+///
+/// gossip_watch_wait times out until the endpoint is withdrawn, so it can serve as the pause
+/// between checks. gossip_watch_free removes the endpoint without waiting.
+///
+/// GOSSIP_ERR_INVALID_ARGUMENT (also if this node has registered the name already), and the errors
+/// of gossip_set.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn gossip_service_register(
+    node: gossip_node,
+    name: *const c_char,
+    name_len: usize,
+    endpoint: *const c_char,
+    endpoint_len: usize,
+    flags: u32,
+    out: *mut gossip_watch,
+    errbuf: *mut c_char,
+    errbuf_len: usize,
+) -> gossip_status {
+    // SAFETY: the caller passes texts as their lengths say or with a NUL, a place for the result,
+    // and an errbuf with room for errbuf_len bytes, or NULL.
+    unsafe {
+        guard_err(errbuf, errbuf_len, || {
+            let place = self::out(out)?;
+            let name = sized_text("name", name, name_len, SETTINGS_MAX)?;
+            let endpoint = sized_text("endpoint", endpoint, endpoint_len, SETTINGS_MAX)?;
+            let flags = input::flags(flags, GOSSIP_SERVICE_CHECKED | GOSSIP_SERVICE_NO_PROBE)?;
+            let is_checked = flags & GOSSIP_SERVICE_CHECKED != 0;
+            let probes = flags & GOSSIP_SERVICE_NO_PROBE == 0;
+            let id = add(node, |object, id| {
+                let registration = object.node.add_service(name, endpoint, is_checked, probes)?;
+                Ok(Watch::of_service(id, registration))
+            })?;
+            place.put(gossip_watch { id });
+            Ok(())
+        })
+    }
+}
+
+/// Reports the result of a health check: an empty error for a success.
+///
+/// Report immediately after registering, and then every GOSSIP_CHECK_INTERVAL_MS, from the thread
+/// or event loop whose hang you want to detect. The endpoint is withdrawn while there has been no
+/// success for 10 s.
+///
+/// Any status other than GOSSIP_OK means that the endpoint is withdrawn for good: stop checking.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn gossip_service_report(
+    service: gossip_watch,
+    error: *const c_void,
+    error_len: usize,
+) -> gossip_status {
+    guard(|| {
+        // SAFETY: the caller passes error_len bytes.
+        let error = String::from_utf8_lossy(unsafe { bytes("error", error, error_len) }?);
+        let (object, node) = find(service)?;
+        let error = Some(&*error).filter(|error| !error.is_empty());
+        node.node.report_health(object.watch.registration()?, error)
+    })
+}
+
+/// Withdraws an endpoint for good, and waits up to 1 s until clients have stopped using it. Close
+/// its server afterwards, and free the watch.
+#[unsafe(no_mangle)]
+pub extern "C" fn gossip_service_withdraw(service: gossip_watch) -> gossip_status {
+    guard(|| {
+        let (object, node) = find(service)?;
+        node.node.withdraw_service(object.watch.registration()?)
+    })
+}
+
+/// Begins an orderly shutdown. Call it at SIGTERM, before you close your servers.
+///
+/// Withdraws all endpoints as gossip_service_withdraw does. Also stops all jobs without waiting for
+/// them, which starts the time in which their work must return. The node stays a member until
+/// gossip_leave. Any thread may call it again, and waits for the same moment.
+#[unsafe(no_mangle)]
+pub extern "C" fn gossip_withdraw(node: gossip_node) -> gossip_status {
+    guard(|| handle::get::<NodeObject>(node.id)?.node.withdraw())
+}
+
+/// Reads the next of a service's endpoints, in turn. Never waits for the network. Free *out with
+/// gossip_bytes_free.
+///
+/// GOSSIP_ERR_NOT_FOUND if gossip_service_endpoints is empty, or GOSSIP_ERR_NOT_READY if the node
+/// is not synced either. GOSSIP_ERR_INVALID_ARGUMENT.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn gossip_service_pick(
+    node: gossip_node,
+    name: *const c_char,
+    name_len: usize,
+    out: *mut *mut gossip_bytes,
+) -> gossip_status {
+    guard_quick(|| {
+        // SAFETY: the caller passes a place for the result, and a name as its length says or with a
+        // NUL.
+        let (place, name) =
+            unsafe { (self::out(out)?, sized_text("name", name, name_len, SETTINGS_MAX)?) };
+        let object = handle::get::<NodeObject>(node.id)?;
+        let endpoint = object.node.current_store(false)?.pick_endpoint(clock::now(), name)?;
+        place.put(gossip_bytes::new(endpoint));
+        Ok(())
+    })
+}
+
+/// Lists the distinct healthy endpoints of a service, in column 0 of a table. Free *out with
+/// gossip_table_free.
+///
+/// If none is healthy, the table has the endpoints whose check fails, or else the last known ones.
+/// The number of each row is then 0 instead of 1.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn gossip_service_endpoints(
+    node: gossip_node,
+    name: *const c_char,
+    name_len: usize,
+    out: *mut *mut gossip_table,
+) -> gossip_status {
+    guard_table(out, || {
+        // SAFETY: the caller passes a name as its length says or with a NUL.
+        let name = unsafe { sized_text("name", name, name_len, SETTINGS_MAX) }?;
+        let object = handle::get::<NodeObject>(node.id)?;
+        let (all, is_healthy) = object.node.current_store(false)?.endpoints(clock::now(), name)?;
+        Ok(all.iter().map(|endpoint| Row::new([endpoint, ""], is_healthy.into())).collect())
+    })
+}

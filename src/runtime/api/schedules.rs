@@ -1,0 +1,195 @@
+//! Scheduled jobs in the Rust API. They reuse the loop of leader jobs.
+
+use std::fmt::Display;
+use std::sync::Arc;
+use std::thread::JoinHandle;
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
+
+use jiff::tz::{TimeZone, TimeZoneDatabase};
+
+use crate::error::{Error, Result, Status, shown};
+use crate::model::keys::{SCHEDULE_PREFIX, check_name};
+use crate::model::{JobOptions, Timetable};
+use crate::runtime::api::background;
+use crate::runtime::api::leader::Lead;
+use crate::runtime::api::leader_job::LeaderJob;
+use crate::runtime::api::node::{Node, next_subscription};
+use crate::runtime::api::watch::Watch;
+use crate::runtime::host::clock;
+use crate::store::leaders::Seat;
+use crate::store::leaders::schedule::{Schedule, ScheduleStatus};
+
+/// The optional arguments of [`Node::schedule`].
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[must_use]
+pub struct ScheduleOptions {
+    timezone: String,
+    timeout: Duration,
+    deadline: Duration,
+}
+
+impl ScheduleOptions {
+    /// UTC, no timeout and no deadline.
+    pub fn new() -> ScheduleOptions {
+        ScheduleOptions::default()
+    }
+
+    /// The time zone of a cron expression, by its IANA name, such as `Europe/Berlin`.
+    pub fn timezone(mut self, name: impl Into<String>) -> ScheduleOptions {
+        self.timezone = name.into();
+        self
+    }
+
+    /// A run that takes longer counts as failed, and its node loses the lease. Zero for no limit.
+    pub fn timeout(mut self, timeout: Duration) -> ScheduleOptions {
+        self.timeout = timeout;
+        self
+    }
+
+    /// A slot is skipped if no attempt can start within this time of it. Zero for no limit.
+    pub fn deadline(mut self, deadline: Duration) -> ScheduleOptions {
+        self.deadline = deadline;
+        self
+    }
+}
+
+/// One run of a scheduled job.
+#[derive(Clone, Copy, Debug)]
+#[non_exhaustive]
+pub struct Run<'a> {
+    /// The time for which the run was scheduled. A repeated run has the same slot, so use it as an
+    /// idempotency key.
+    pub slot: SystemTime,
+    /// The lease: its term is a fencing token, and its end tells the run to stop.
+    pub lead: Lead<'a>,
+}
+
+/// A schedule that runs on its own thread. Dropping it stops the schedule, and waits for a running
+/// slot for as long as [`Node::leave`] would.
+#[derive(Debug)]
+#[must_use = "dropping a scheduled job stops it"]
+pub struct ScheduledJob {
+    job: Arc<LeaderJob>,
+    thread: JoinHandle<()>,
+}
+
+impl Drop for ScheduledJob {
+    fn drop(&mut self) {
+        self.job.stop();
+        if self.thread.thread().id() != std::thread::current().id() {
+            self.job.await_work();
+        }
+    }
+}
+
+/// Schedules.
+impl Node {
+    /// Runs `work` on one node of the cluster at each time that `expression` names: an interval
+    /// such as `30s`, or a cron expression such as `0 3 * * *`.
+    ///
+    /// Each slot runs at least once. A run that fails or panics is retried, and missed slots become
+    /// one run. At shutdown no run starts, and a running slot continues.
+    ///
+    /// ```no_run
+    /// # use cluster_gossip::{Error, Node, ScheduleOptions};
+    /// let node = Node::join("shop")?;
+    /// let _invoices = node.schedule("invoices", "0 3 * * *", ScheduleOptions::new(), |run| {
+    ///     println!("sending the invoices of {:?}", run.slot);
+    ///     Ok::<(), Error>(())
+    /// })?;
+    /// # Ok::<(), Error>(())
+    /// ```
+    ///
+    /// # Errors
+    /// `InvalidArgument`, naming the field of the expression or the time zone. Those of
+    /// [`Node::leader_job`].
+    pub fn schedule<E: Display>(
+        &self,
+        name: &str,
+        expression: &str,
+        options: ScheduleOptions,
+        mut work: impl FnMut(Run<'_>) -> std::result::Result<(), E> + Send + 'static,
+    ) -> Result<ScheduledJob> {
+        let watch = self.watch_schedule(next_subscription(), name, expression, &options)?;
+        let job = Arc::new(LeaderJob::new(self, watch)?);
+        let running = job.clone();
+        // The loop fails only if the node has failed or is closed, which its other calls report.
+        let run = move || _ = running.run(|lead| work(Run::of(lead)).map_err(failure));
+        Ok(ScheduledJob { job, thread: background::spawn("gossip-schedule", run)? })
+    }
+
+    /// [`Node::schedule`] for async work. It completes when the node leaves or is closed. A run is
+    /// dropped if its lease ends, or if this future is dropped.
+    ///
+    /// # Errors
+    /// Those of [`Node::schedule`].
+    pub async fn schedule_async<E: Display>(
+        &self,
+        name: &str,
+        expression: &str,
+        options: ScheduleOptions,
+        mut work: impl AsyncFnMut(Run<'_>) -> std::result::Result<(), E>,
+    ) -> Result<()> {
+        let watch = self.watch_schedule(next_subscription(), name, expression, &options)?;
+        let job = LeaderJob::new(self, watch)?;
+        job.run_async(async move |lead| work(Run::of(lead)).await.map_err(failure)).await
+    }
+
+    /// All schedules that have a record or that a present member registers. For the dashboard.
+    #[doc(hidden)]
+    pub fn schedules(&self) -> Result<Vec<ScheduleStatus>> {
+        let (store, now) = (self.current_store(false)?, clock::now());
+        store.check_synced()?;
+        Ok(store.schedules((now, clock::wall_ms()), store.names_under(now, SCHEDULE_PREFIX)))
+    }
+
+    /// Starts to campaign for a schedule.
+    pub(crate) fn watch_schedule(
+        &self,
+        id: u64,
+        name: &str,
+        expression: &str,
+        options: &ScheduleOptions,
+    ) -> Result<Watch> {
+        check_name("schedule", name)?;
+        let positive = |time: Duration| Some(time).filter(|time| !time.is_zero());
+        let schedule = Schedule {
+            timetable: Timetable::parse(expression, time_zone(&options.timezone)?)?,
+            deadline: positive(options.deadline),
+            registered: clock::wall_ms(),
+        };
+        let seat = Seat::for_schedule(id, name, schedule, positive(options.timeout));
+        let watch = self.watch_seat(seat, JobOptions::new().election)?;
+        let store = self.store()?;
+        if store.is_stopping() {
+            store.stop_job(watch.seat()?);
+        }
+        Ok(watch)
+    }
+}
+
+impl<'a> Run<'a> {
+    fn of(lead: Lead<'a>) -> Run<'a> {
+        let slot = lead.candidate.watch.seat().ok().and_then(|seat| seat.slot()).unwrap_or(0);
+        Run { slot: UNIX_EPOCH + Duration::from_millis(slot.unsigned_abs()), lead }
+    }
+}
+
+fn failure(error: impl Display) -> Error {
+    Error::new(Status::Failed, error.to_string())
+}
+
+/// Prefers the host's time zone database, which its package manager keeps up to date.
+fn time_zone(name: &str) -> Result<TimeZone> {
+    if name.is_empty() {
+        return Ok(TimeZone::UTC);
+    }
+    let found = TimeZoneDatabase::from_env().get(name);
+    found.or_else(|_| TimeZoneDatabase::bundled().get(name)).map_err(|_| {
+        let text = format!(
+            "the time zone {} is unknown; use an IANA name, such as \"Europe/Berlin\"",
+            shown(name)
+        );
+        Error::new(Status::InvalidArgument, text)
+    })
+}
