@@ -5,6 +5,7 @@ import * as c from "./generated/calls";
 import * as k from "./generated/constants";
 import type { Entry, Member } from "./generated/records";
 import { Messaging } from "./messages";
+import { Service } from "./services";
 import type { ReadOptions } from "./state";
 import { type WaitOptions } from "./wait";
 export type OwnerOptions = k.OwnersFlags & {
@@ -32,6 +33,8 @@ export declare class AttachedNode extends Messaging {
     readonly address: string;
     /** Lists the members, including this node. */
     members(options?: Pick<k.GetFlags, "departed">): Member[];
+    /** Finds the endpoints that members have registered under a service name. */
+    service(name: string): Service;
     /** Waits until `holders` (default: all members) have the write with this sequence number. */
     waitHeld(seq: bigint, options?: WaitOptions & {
         holders?: Holders;

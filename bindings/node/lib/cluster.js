@@ -40,8 +40,10 @@ const consensus_1 = require("./consensus");
 const convert_1 = require("./convert");
 const c = __importStar(require("./generated/calls"));
 const k = __importStar(require("./generated/constants"));
+const log_1 = require("./log");
 const messages_1 = require("./messages");
 const options_1 = require("./options");
+const services_1 = require("./services");
 const wait_1 = require("./wait");
 const OWNER_OPTIONS = { count: true, tag: true, zones: true };
 const byName = (rows) => Object.fromEntries(rows.map(([n, name = ""]) => [name, n]));
@@ -55,6 +57,10 @@ class AttachedNode extends messages_1.Messaging {
     members(options = {}) {
         (0, options_1.checkOptions)("members", options, { departed: true });
         return c.gossip_members_get(this.handle, k.getFlags(options));
+    }
+    /** Finds the endpoints that members have registered under a service name. */
+    service(name) {
+        return new services_1.Service(this.handle, name);
     }
     /** Waits until `holders` (default: all members) have the write with this sequence number. */
     async waitHeld(seq, options = {}) {
@@ -117,6 +123,7 @@ class AttachedNode extends messages_1.Messaging {
     }
     /** Forwards log lines and warnings to a logger such as `console`, pino or winston. */
     logTo(logger = console) {
+        (0, log_1.stopPrinting)(this.handle);
         return this.changes({ kinds: ["log"] }).on(({ level = "info", key, text }) => logger[level === "trace" ? "debug" : level](`${key}: ${text}`));
     }
 }

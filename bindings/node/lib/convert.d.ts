@@ -10,6 +10,8 @@ export declare function integer<T extends Integer>(n: T, min: number, end: numbe
 export declare function millis(ms: number, label: string): number;
 export declare function choice<K extends string>(table: Record<K, number>, name: K, label: string): number;
 export declare function callable(value: unknown, label: string): void;
+/** Describes anything that can be thrown. */
+export declare const errorText: (error: unknown) => string;
 export declare const typeOf: (of: unknown) => string;
 /** Rejects what would be read as no options, as in `set(key, 1, 5000)` or `waitSynced(signal)`. */
 export declare const named: <T>(it: T) => T;

@@ -37,12 +37,14 @@ var __exportStar = (this && this.__exportStar) || function(m, exports) {
     for (var p in m) if (p !== "default" && !Object.prototype.hasOwnProperty.call(exports, p)) __createBinding(exports, m, p);
 };
 Object.defineProperty(exports, "__esModule", { value: true });
-exports.newKey = exports.version = exports.Double = exports.Any = exports.leaveOnSignals = exports.Node = exports.hasValue = exports.GossipError = void 0;
+exports.newKey = exports.version = exports.Double = exports.Any = exports.leaveOnSignals = exports.Node = exports.hasValue = exports.join = exports.GossipError = void 0;
 /// <reference types="node" preserve="true" />
 const c = __importStar(require("./generated/calls"));
 var errors_1 = require("./errors");
 Object.defineProperty(exports, "GossipError", { enumerable: true, get: function () { return errors_1.GossipError; } });
 __exportStar(require("./generated/settings"), exports);
+var join_1 = require("./join");
+Object.defineProperty(exports, "join", { enumerable: true, get: function () { return join_1.join; } });
 var messages_1 = require("./messages");
 Object.defineProperty(exports, "hasValue", { enumerable: true, get: function () { return messages_1.hasValue; } });
 var node_1 = require("./node");

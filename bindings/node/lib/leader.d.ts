@@ -9,7 +9,8 @@ export interface LeaderOptions extends WaitOptions {
     watchdog?: number;
     /**
      * Keeps `runAsLeader` running when the work fails. The node logs the error, releases the lease,
-     * and campaigns again after a backoff of 1 s that doubles up to 30 s.
+     * and campaigns again after a backoff of 1 s that doubles up to 30 s. The default is true
+     * after `join` or with `defaults: 2`.
      */
     retry?: boolean;
 }
@@ -25,10 +26,19 @@ export interface Lead {
     readonly reportProgress: () => void;
 }
 export type Work<T = unknown> = (lead: Lead) => T | Promise<T>;
-/** `repeat` works in every term, `once` in one term unless another member leads, `wait` in one. */
-type Mode = "repeat" | "once" | "wait";
+/**
+ * `repeat` works in every term, `once` in one term unless another member leads, `wait` in one term,
+ * and `schedule` in each slot that is due.
+ */
+type Mode = "repeat" | "once" | "wait" | "schedule";
+/** Ends a node's jobs without waiting for their work. */
+export declare function abandonJobs(node: number): void;
 /** Runs a job until it is over. A mode with a single term returns the work's result, if it ran. */
 export declare function campaign<T>(node: number, name: string, mode: Mode, options: LeaderOptions, work: Work<T>): Promise<{
+    value: T;
+} | undefined>;
+/** Runs `work` each time that the library offers a term, and frees the job. */
+export declare function runTerms<T>(node: number, job: number, mode: Mode, { timeout, signal, retry }: LeaderOptions, work: Work<T>): Promise<{
     value: T;
 } | undefined>;
 export {};

@@ -34,11 +34,13 @@ var __importStar = (this && this.__importStar) || (function () {
     };
 })();
 Object.defineProperty(exports, "__esModule", { value: true });
+exports.abandonJobs = abandonJobs;
 exports.campaign = campaign;
+exports.runTerms = runTerms;
 // Runs work under a lease. The library decides when each term starts and ends.
 const node_events_1 = require("node:events");
-const node_util_1 = require("node:util");
 const changes_1 = require("./changes");
+const config_1 = require("./config");
 const convert_1 = require("./convert");
 const errors_1 = require("./errors");
 const c = __importStar(require("./generated/calls"));
@@ -52,16 +54,31 @@ const LEADER_OPTIONS = {
     watchdog: true,
     retry: true,
 };
+/** The watches of all jobs, each with the handle of its node. */
+const jobs = new Map();
+/** Ends a node's jobs without waiting for their work. */
+function abandonJobs(node) {
+    for (const [job, owner] of jobs) {
+        if (owner === node && jobs.delete(job))
+            c.gossip_watch_free(job);
+    }
+}
 /** Runs a job until it is over. A mode with a single term returns the work's result, if it ran. */
 async function campaign(node, name, mode, options, work) {
-    const { timeout, signal, retry } = (0, options_1.checkOptions)("a leader job", options, LEADER_OPTIONS);
+    const { timeout, signal } = (0, options_1.checkOptions)("a leader job", options, LEADER_OPTIONS);
     (0, convert_1.callable)(work, "the work");
+    const retry = options.retry ?? (mode === "repeat" && (0, config_1.hasJoinDefaults)(node));
     const job = startJob(node, name, mode, options);
+    return await runTerms(node, job, mode, { timeout, signal, retry }, work);
+}
+/** Runs `work` each time that the library offers a term, and frees the job. */
+async function runTerms(node, job, mode, { timeout, signal, retry }, work) {
+    jobs.set(job, node);
     let abortListener;
     try {
         abortListener = signal && (0, node_events_1.addAbortListener)(signal, () => c.gossip_job_stop(job));
         while (true) {
-            // This also releases the lease of the previous term.
+            // This also releases the lease of the previous term, or records the previous slot.
             const term = await (0, wait_1.wait)(job, { timeout }, (flags) => c.gossip_term_wait(job, flags, 0));
             if (!term || signal?.aborted)
                 return undefined;
@@ -69,12 +86,19 @@ async function campaign(node, name, mode, options, work) {
             const lead = createLead(node, job, term, termEnd);
             try {
                 const value = await work(lead);
-                if (mode !== "repeat")
+                if (mode === "once" || mode === "wait")
                     return { value };
             }
             catch (error) {
                 if (mode === "wait")
                     throw error;
+                if (mode === "schedule") {
+                    // A run that is not reported counts as a success. No failure ends a schedule.
+                    if (!isCancellation(error, lead))
+                        (0, changes_1.warn)(error);
+                    reportFailure(job, term, error);
+                    continue;
+                }
                 if (isCancellation(error, lead)) {
                     if (mode === "once")
                         throw error;
@@ -93,13 +117,14 @@ async function campaign(node, name, mode, options, work) {
     }
     finally {
         abortListener?.[Symbol.dispose]();
-        c.gossip_watch_free(job);
+        if (jobs.delete(job))
+            c.gossip_watch_free(job);
     }
 }
 function startJob(node, name, mode, options) {
     const { quorum = "auto", lease = 0, watchdog = 0, retry } = options;
     const votes = quorum === "auto" ? k.QUORUM_AUTO : quorum;
-    const flags = k.jobFlags({ once: mode === "once", retry });
+    const flags = k.jobFlags({ once: mode === "once", retry, noRetry: retry != null && !retry });
     return c.gossip_watch_job(node, name, votes, lease, watchdog, flags);
 }
 /** Whether the work has stopped because it was asked to. */
@@ -108,14 +133,17 @@ function isCancellation(error, lead) {
 }
 /** Logs a failure of the work, and returns whether the job goes on. */
 function reportFailure(job, term, error) {
-    // Anything can be thrown, and Buffer accepts text that is not valid Unicode.
-    const message = Buffer.from(error instanceof Error ? String(error) : (0, node_util_1.inspect)(error));
+    // Buffer accepts text that is not valid Unicode.
+    const message = Buffer.from((0, convert_1.errorText)(error));
     return Boolean((0, errors_1.attempt)(() => c.gossip_term_failed(job, term, message), "CLOSED"));
 }
 /** Creates the work's view of a term, and aborts `termEnd` when the term ends. */
 function createLead(node, job, term, termEnd) {
     const { signal } = termEnd;
     const abort = () => termEnd.abort();
+    // A schedule keeps its term, so the timer of a finished run would go on watching the next runs.
+    let timer;
+    signal.addEventListener("abort", () => clearTimeout(timer));
     function remaining() {
         const lease = (0, errors_1.attempt)(() => c.gossip_leads(job), "CLOSED");
         if (!lease)
@@ -130,7 +158,7 @@ function createLead(node, job, term, termEnd) {
     function watchLease() {
         const milliseconds = remaining();
         if (milliseconds > 0)
-            setTimeout(watchLease, milliseconds).unref();
+            timer = setTimeout(watchLease, milliseconds).unref();
         else
             abort();
     }

@@ -3,6 +3,8 @@ import { AttachedNode } from "./cluster";
 import { type Sources } from "./config";
 import type { LiveSettings, Settings } from "./generated/settings";
 import { type LeaderOptions, type Work } from "./leader";
+import { type Run, ScheduledJob, type ScheduleOptions } from "./schedules";
+import { Registration, type ServiceOptions } from "./services";
 import { type WaitOptions } from "./wait";
 /** One member of a cluster. It stays open until `close` or process exit. */
 export declare class Node extends AttachedNode {
@@ -17,6 +19,20 @@ export declare class Node extends AttachedNode {
     reconfigure(settings: LiveSettings): void;
     /** Resets a setting to its default. */
     resetSetting(name: keyof LiveSettings): void;
+    /**
+     * Publishes `endpoint` under the service `name` while the event loop runs and `check` passes.
+     *
+     * An endpoint without a host, such as "http://:8080", gets this node's address. It is first
+     * published when it accepts a connection.
+     */
+    registerService(name: string, endpoint: string, options?: ServiceOptions): Registration;
+    /**
+     * Runs `work` on one node of the cluster at each time that `when` names: a cron expression such
+     * as "0 3 * * *", or an interval such as "30s" or a number of milliseconds. Returns immediately.
+     *
+     * Each slot runs at least once. A failed run is retried, and missed slots become one run.
+     */
+    schedule(name: string, when: string | number, work: (run: Run) => unknown, options?: ScheduleOptions): ScheduledJob;
     /** Runs `work` whenever this node leads. Resolves once the signal aborts or the node leaves. */
     runAsLeader(name: string, options: LeaderOptions, work: Work): Promise<void>;
     /** Runs `work` once, unless another member leads. Resolves to whether it ran. */
@@ -24,7 +40,8 @@ export declare class Node extends AttachedNode {
     /** Waits until this node leads, runs `work` once, resigns, and returns the work's result. */
     leading<T>(name: string, options: LeaderOptions, work: Work<T>): Promise<T>;
     /**
-     * Stops leader jobs and leaves. Resolves to whether the cluster has confirmed the departure.
+     * Withdraws endpoints, stops jobs, and leaves. Resolves to whether the cluster has confirmed the
+     * departure.
      *
      * The loops and handlers of listeners, and this node's open requests, get `leaveTimeout` to
      * finish, and can use the whole API meanwhile. A warning counts the messages that remain. The

@@ -34,7 +34,8 @@ var __importStar = (this && this.__importStar) || (function () {
     };
 })();
 Object.defineProperty(exports, "__esModule", { value: true });
-exports.Node = exports.openNodes = void 0;
+exports.Node = exports.closeHooks = exports.openNodes = void 0;
+exports.leaveAtExit = leaveAtExit;
 const node_worker_threads_1 = require("node:worker_threads");
 const cluster_1 = require("./cluster");
 const config_1 = require("./config");
@@ -44,14 +45,35 @@ const c = __importStar(require("./generated/calls"));
 const k = __importStar(require("./generated/constants"));
 const leader_1 = require("./leader");
 const listener_1 = require("./listener");
+const log_1 = require("./log");
+const schedules_1 = require("./schedules");
+const services_1 = require("./services");
 const wait_1 = require("./wait");
 /** @internal By handle. */
 exports.openNodes = new Map();
+/** @internal By handle, what to call after a node has closed. */
+exports.closeHooks = new Map();
 // On other platforms the library leaves by itself, after all of the program's exit handlers.
 if (process.platform === "win32") {
-    const leave = (node) => (0, errors_1.attempt)(() => c.gossip_leave_flush(node), "TIMEOUT", "FAILED");
     process.on("exit", listener_1.releaseAllLoops);
-    process.on("exit", () => [...exports.openNodes.keys()].forEach(leave));
+    process.on("exit", () => [...exports.openNodes.keys()].forEach(leaveAtExit));
+}
+/** @internal Leaves when the event loop has stopped for good. */
+function leaveAtExit(node) {
+    function leave() {
+        // No job can return any more, so the library would wait 25 s in vain.
+        if ((0, config_1.hasJoinDefaults)(node))
+            (0, leader_1.abandonJobs)(node);
+        c.gossip_leave_flush(node);
+    }
+    (0, errors_1.attempt)(leave, "TIMEOUT", "FAILED");
+}
+/** At level 2, the timeout of `leave` includes the wait for jobs, which could take 25 s. */
+function startCountdown(node, timeout) {
+    if (!(timeout < 2 ** 31) || !(0, config_1.hasJoinDefaults)(node))
+        return undefined;
+    const end = performance.now() + (0, convert_1.millis)(timeout, "timeout");
+    return () => Math.max(0, end - performance.now());
 }
 /** One member of a cluster. It stays open until `close` or process exit. */
 class Node extends cluster_1.AttachedNode {
@@ -81,6 +103,24 @@ class Node extends cluster_1.AttachedNode {
     resetSetting(name) {
         c.gossip_setting_reset(this.handle, (0, config_1.snakeCase)(name));
     }
+    /**
+     * Publishes `endpoint` under the service `name` while the event loop runs and `check` passes.
+     *
+     * An endpoint without a host, such as "http://:8080", gets this node's address. It is first
+     * published when it accepts a connection.
+     */
+    registerService(name, endpoint, options = {}) {
+        return new services_1.Registration(this.handle, name, endpoint, options);
+    }
+    /**
+     * Runs `work` on one node of the cluster at each time that `when` names: a cron expression such
+     * as "0 3 * * *", or an interval such as "30s" or a number of milliseconds. Returns immediately.
+     *
+     * Each slot runs at least once. A failed run is retried, and missed slots become one run.
+     */
+    schedule(name, when, work, options = {}) {
+        return new schedules_1.ScheduledJob(this.handle, name, when, work, options);
+    }
     /** Runs `work` whenever this node leads. Resolves once the signal aborts or the node leaves. */
     async runAsLeader(name, options, work) {
         await (0, leader_1.campaign)(this.handle, name, "repeat", options, work);
@@ -101,19 +141,31 @@ class Node extends cluster_1.AttachedNode {
         throw c.failure(this.closed ? k.ErrorCode.CLOSED : k.ErrorCode.LEFT);
     }
     /**
-     * Stops leader jobs and leaves. Resolves to whether the cluster has confirmed the departure.
+     * Withdraws endpoints, stops jobs, and leaves. Resolves to whether the cluster has confirmed the
+     * departure.
      *
      * The loops and handlers of listeners, and this node's open requests, get `leaveTimeout` to
      * finish, and can use the whole API meanwhile. A warning counts the messages that remain. The
      * node does not wait for a loop or handler that awaits this call.
      */
     async leave(options) {
-        if (!c.gossip_stop_jobs.poll(this.handle, 0))
-            await c.gossip_stop_jobs.async(this.handle, -1);
+        const timeLeft = startCountdown(this.handle, options?.timeout ?? Infinity);
+        if ((0, services_1.registrationsOf)(this.handle).length)
+            await (0, services_1.withdraw)(this.handle);
+        if (!c.gossip_stop_jobs.poll(this.handle, 0)) {
+            await c.gossip_stop_jobs.async(this.handle, timeLeft?.() ?? -1);
+        }
         c.gossip_leave_nowait(this.handle);
         await (0, listener_1.releaseAwaitingLoops)(this.handle);
-        const left = (0, wait_1.waitFor)(this.handle, k.WAIT_LEFT, 0, options).then(() => true);
-        return left.catch((error) => (0, errors_1.tolerate)(error, "TIMEOUT", "LEFT") ?? false);
+        const limits = timeLeft ? { ...options, timeout: timeLeft() } : options;
+        const left = (0, wait_1.waitFor)(this.handle, k.WAIT_LEFT, 0, limits).then(() => true);
+        return left.catch((error) => {
+            (0, errors_1.tolerate)(error, "TIMEOUT", "LEFT");
+            if (error.code === "TIMEOUT") {
+                (0, errors_1.attempt)(() => c.gossip_leave_timed_out(this.handle), "CLOSED", "LEFT", "FAILED");
+            }
+            return false;
+        });
     }
     /** Leaves as `leave` does and closes the node, even if it has failed. Safe to call repeatedly. */
     async close() {
@@ -124,8 +176,18 @@ class Node extends cluster_1.AttachedNode {
     }
     /** Closes the node without leaving, so that other members see a crash. For tests. */
     kill() {
-        if (exports.openNodes.delete(this.handle))
+        if (!exports.openNodes.delete(this.handle))
+            return;
+        try {
             c.gossip_close(this.handle);
+        }
+        finally {
+            for (const it of (0, services_1.registrationsOf)(this.handle))
+                void it.end(() => Promise.resolve());
+            (0, log_1.stopPrinting)(this.handle);
+            exports.closeHooks.get(this.handle)?.();
+            exports.closeHooks.delete(this.handle);
+        }
     }
     /** Whether the node is closed or closing. */
     get closed() {

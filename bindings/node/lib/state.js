@@ -109,7 +109,12 @@ class State extends methods_1.Methods {
     /** Reads a shared value, or `fallback` if it is missing, has another type or is not synced. */
     sharedValue(key, fallback) {
         const entry = (0, errors_1.attempt)(() => this.getShared(key), "NOT_READY");
-        const value = entry && (0, values_1.asTypeOf)(entry.value, fallback);
+        let value = entry && (0, values_1.asTypeOf)(entry.value, fallback);
+        if (value === undefined && typeof entry?.value === "string") {
+            const read = () => c.gossip_get(this.handle, undefined, key, k.GET_SHARED | k.GET_PARSED);
+            const parsed = (0, errors_1.attempt)(read, "NOT_READY")?.[0];
+            value = parsed && (0, values_1.asTypeOf)(parsed.value, fallback);
+        }
         if (entry && value === undefined) {
             const expected = (0, convert_1.typeOf)(fallback);
             (0, errors_1.attempt)(() => c.gossip_shared_reject(this.handle, key, entry.seq, expected), "NOT_READY");

@@ -4,8 +4,10 @@ import { choice, cStrings, integer } from "./convert";
 import * as c from "./generated/calls";
 import * as k from "./generated/constants";
 import type { Entry, Member } from "./generated/records";
+import { stopPrinting } from "./log";
 import { Messaging } from "./messages";
 import { checkOptions } from "./options";
+import { Service } from "./services";
 import type { ReadOptions } from "./state";
 import { WAIT_OPTIONS, waitFor, waitOnce, type WaitOptions } from "./wait";
 
@@ -31,6 +33,11 @@ export class AttachedNode extends Messaging {
   members(options: Pick<k.GetFlags, "departed"> = {}): Member[] {
     checkOptions("members", options, { departed: true });
     return c.gossip_members_get(this.handle, k.getFlags(options));
+  }
+
+  /** Finds the endpoints that members have registered under a service name. */
+  service(name: string): Service {
+    return new Service(this.handle, name);
   }
 
   /** Waits until `holders` (default: all members) have the write with this sequence number. */
@@ -103,6 +110,7 @@ export class AttachedNode extends Messaging {
 
   /** Forwards log lines and warnings to a logger such as `console`, pino or winston. */
   logTo(logger: Logger = console): Changes {
+    stopPrinting(this.handle);
     return this.changes({ kinds: ["log"] }).on(({ level = "info", key, text }) =>
       logger[level === "trace" ? "debug" : level](`${key}: ${text}`),
     );

@@ -41,6 +41,10 @@ export function callable(value: unknown, label: string): void {
   if (typeof value !== "function") invalid(`${label} must be a function, got ${inspect(value)}`);
 }
 
+/** Describes anything that can be thrown. */
+export const errorText = (error: unknown): string =>
+  error instanceof Error ? String(error) : inspect(error);
+
 export const typeOf = (of: unknown): string => Object.prototype.toString.call(of).slice(8, -1);
 
 /** Rejects what would be read as no options, as in `set(key, 1, 5000)` or `waitSynced(signal)`. */

@@ -9,6 +9,7 @@ export { GossipError } from "./errors";
 export type { ErrorCode, Kind, MemberStatus, Merge, NodeState } from "./generated/constants";
 export type { Change, Entry, Member, Topology } from "./generated/records";
 export * from "./generated/settings";
+export { join } from "./join";
 export type { Lead, LeaderOptions, Work } from "./leader";
 export { hasValue } from "./messages";
 export type {
@@ -20,6 +21,8 @@ export type {
   SendOptions,
 } from "./messages";
 export { Node } from "./node";
+export type { Run, ScheduledJob, ScheduleOptions } from "./schedules";
+export type { HealthCheck, Registration, Service, ServiceOptions } from "./services";
 export { leaveOnSignals } from "./signals";
 export type { Filter, ReadOptions, WriteOptions } from "./state";
 export type * from "./typed";

@@ -1,8 +1,8 @@
 // Runs work under a lease. The library decides when each term starts and ends.
 import { addAbortListener } from "node:events";
-import { inspect } from "node:util";
 import { warn } from "./changes";
-import { callable } from "./convert";
+import { hasJoinDefaults } from "./config";
+import { callable, errorText } from "./convert";
 import { attempt } from "./errors";
 import * as c from "./generated/calls";
 import * as k from "./generated/constants";
@@ -18,7 +18,8 @@ export interface LeaderOptions extends WaitOptions {
   watchdog?: number;
   /**
    * Keeps `runAsLeader` running when the work fails. The node logs the error, releases the lease,
-   * and campaigns again after a backoff of 1 s that doubles up to 30 s.
+   * and campaigns again after a backoff of 1 s that doubles up to 30 s. The default is true
+   * after `join` or with `defaults: 2`.
    */
   retry?: boolean;
 }
@@ -45,8 +46,21 @@ export interface Lead {
 
 export type Work<T = unknown> = (lead: Lead) => T | Promise<T>;
 
-/** `repeat` works in every term, `once` in one term unless another member leads, `wait` in one. */
-type Mode = "repeat" | "once" | "wait";
+/**
+ * `repeat` works in every term, `once` in one term unless another member leads, `wait` in one term,
+ * and `schedule` in each slot that is due.
+ */
+type Mode = "repeat" | "once" | "wait" | "schedule";
+
+/** The watches of all jobs, each with the handle of its node. */
+const jobs = new Map<number, number>();
+
+/** Ends a node's jobs without waiting for their work. */
+export function abandonJobs(node: number): void {
+  for (const [job, owner] of jobs) {
+    if (owner === node && jobs.delete(job)) c.gossip_watch_free(job);
+  }
+}
 
 /** Runs a job until it is over. A mode with a single term returns the work's result, if it ran. */
 export async function campaign<T>(
@@ -56,14 +70,27 @@ export async function campaign<T>(
   options: LeaderOptions,
   work: Work<T>,
 ): Promise<{ value: T } | undefined> {
-  const { timeout, signal, retry } = checkOptions("a leader job", options, LEADER_OPTIONS);
+  const { timeout, signal } = checkOptions("a leader job", options, LEADER_OPTIONS);
   callable(work, "the work");
+  const retry = options.retry ?? (mode === "repeat" && hasJoinDefaults(node));
   const job = startJob(node, name, mode, options);
+  return await runTerms(node, job, mode, { timeout, signal, retry }, work);
+}
+
+/** Runs `work` each time that the library offers a term, and frees the job. */
+export async function runTerms<T>(
+  node: number,
+  job: number,
+  mode: Mode,
+  { timeout, signal, retry }: LeaderOptions,
+  work: Work<T>,
+): Promise<{ value: T } | undefined> {
+  jobs.set(job, node);
   let abortListener: Disposable | undefined;
   try {
     abortListener = signal && addAbortListener(signal, () => c.gossip_job_stop(job));
     while (true) {
-      // This also releases the lease of the previous term.
+      // This also releases the lease of the previous term, or records the previous slot.
       const term = await wait(job, { timeout }, (flags) => c.gossip_term_wait(job, flags, 0));
       if (!term || signal?.aborted) return undefined;
 
@@ -71,9 +98,15 @@ export async function campaign<T>(
       const lead = createLead(node, job, term, termEnd);
       try {
         const value = await work(lead);
-        if (mode !== "repeat") return { value };
+        if (mode === "once" || mode === "wait") return { value };
       } catch (error) {
         if (mode === "wait") throw error;
+        if (mode === "schedule") {
+          // A run that is not reported counts as a success. No failure ends a schedule.
+          if (!isCancellation(error, lead)) warn(error);
+          reportFailure(job, term, error);
+          continue;
+        }
         if (isCancellation(error, lead)) {
           if (mode === "once") throw error;
           continue;
@@ -87,14 +120,14 @@ export async function campaign<T>(
     }
   } finally {
     abortListener?.[Symbol.dispose]();
-    c.gossip_watch_free(job);
+    if (jobs.delete(job)) c.gossip_watch_free(job);
   }
 }
 
 function startJob(node: number, name: string, mode: Mode, options: LeaderOptions): number {
   const { quorum = "auto", lease = 0, watchdog = 0, retry } = options;
   const votes = quorum === "auto" ? k.QUORUM_AUTO : quorum;
-  const flags = k.jobFlags({ once: mode === "once", retry });
+  const flags = k.jobFlags({ once: mode === "once", retry, noRetry: retry != null && !retry });
   return c.gossip_watch_job(node, name, votes, lease, watchdog, flags);
 }
 
@@ -105,8 +138,8 @@ function isCancellation(error: unknown, lead: Lead): boolean {
 
 /** Logs a failure of the work, and returns whether the job goes on. */
 function reportFailure(job: number, term: bigint, error: unknown): boolean {
-  // Anything can be thrown, and Buffer accepts text that is not valid Unicode.
-  const message = Buffer.from(error instanceof Error ? String(error) : inspect(error));
+  // Buffer accepts text that is not valid Unicode.
+  const message = Buffer.from(errorText(error));
   return Boolean(attempt(() => c.gossip_term_failed(job, term, message), "CLOSED"));
 }
 
@@ -114,6 +147,9 @@ function reportFailure(job: number, term: bigint, error: unknown): boolean {
 function createLead(node: number, job: number, term: bigint, termEnd: AbortController): Lead {
   const { signal } = termEnd;
   const abort = () => termEnd.abort();
+  // A schedule keeps its term, so the timer of a finished run would go on watching the next runs.
+  let timer: NodeJS.Timeout | undefined;
+  signal.addEventListener("abort", () => clearTimeout(timer));
 
   function remaining(): number {
     const lease = attempt(() => c.gossip_leads(job), "CLOSED");
@@ -129,7 +165,7 @@ function createLead(node: number, job: number, term: bigint, termEnd: AbortContr
   // A busy thread pool can delay the library's notification, so a timer watches the lease too.
   function watchLease(): void {
     const milliseconds = remaining();
-    if (milliseconds > 0) setTimeout(watchLease, milliseconds).unref();
+    if (milliseconds > 0) timer = setTimeout(watchLease, milliseconds).unref();
     else abort();
   }
 

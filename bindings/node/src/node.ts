@@ -1,22 +1,43 @@
 import { isMainThread } from "node:worker_threads";
 import { AttachedNode } from "./cluster";
-import { asPairs, open, snakeCase, type Sources } from "./config";
-import { cStrings, named } from "./convert";
+import { asPairs, hasJoinDefaults, open, snakeCase, type Sources } from "./config";
+import { cStrings, millis, named } from "./convert";
 import { attempt, GossipError, tolerate } from "./errors";
 import * as c from "./generated/calls";
 import * as k from "./generated/constants";
 import type { LiveSettings, Settings } from "./generated/settings";
-import { campaign, type LeaderOptions, type Work } from "./leader";
+import { abandonJobs, campaign, type LeaderOptions, type Work } from "./leader";
 import { releaseAllLoops, releaseAwaitingLoops } from "./listener";
+import { stopPrinting } from "./log";
+import { type Run, ScheduledJob, type ScheduleOptions } from "./schedules";
+import { Registration, registrationsOf, type ServiceOptions, withdraw } from "./services";
 import { waitFor, type WaitOptions } from "./wait";
 
 /** @internal By handle. */
 export const openNodes = new Map<number, Node>();
+/** @internal By handle, what to call after a node has closed. */
+export const closeHooks = new Map<number, () => void>();
 // On other platforms the library leaves by itself, after all of the program's exit handlers.
 if (process.platform === "win32") {
-  const leave = (node: number) => attempt(() => c.gossip_leave_flush(node), "TIMEOUT", "FAILED");
   process.on("exit", releaseAllLoops);
-  process.on("exit", () => [...openNodes.keys()].forEach(leave));
+  process.on("exit", () => [...openNodes.keys()].forEach(leaveAtExit));
+}
+
+/** @internal Leaves when the event loop has stopped for good. */
+export function leaveAtExit(node: number): void {
+  function leave(): void {
+    // No job can return any more, so the library would wait 25 s in vain.
+    if (hasJoinDefaults(node)) abandonJobs(node);
+    c.gossip_leave_flush(node);
+  }
+  attempt(leave, "TIMEOUT", "FAILED");
+}
+
+/** At level 2, the timeout of `leave` includes the wait for jobs, which could take 25 s. */
+function startCountdown(node: number, timeout: number): (() => number) | undefined {
+  if (!(timeout < 2 ** 31) || !hasJoinDefaults(node)) return undefined;
+  const end = performance.now() + millis(timeout, "timeout");
+  return () => Math.max(0, end - performance.now());
 }
 
 /** One member of a cluster. It stays open until `close` or process exit. */
@@ -52,6 +73,31 @@ export class Node extends AttachedNode {
     c.gossip_setting_reset(this.handle, snakeCase(name));
   }
 
+  /**
+   * Publishes `endpoint` under the service `name` while the event loop runs and `check` passes.
+   *
+   * An endpoint without a host, such as "http://:8080", gets this node's address. It is first
+   * published when it accepts a connection.
+   */
+  registerService(name: string, endpoint: string, options: ServiceOptions = {}): Registration {
+    return new Registration(this.handle, name, endpoint, options);
+  }
+
+  /**
+   * Runs `work` on one node of the cluster at each time that `when` names: a cron expression such
+   * as "0 3 * * *", or an interval such as "30s" or a number of milliseconds. Returns immediately.
+   *
+   * Each slot runs at least once. A failed run is retried, and missed slots become one run.
+   */
+  schedule(
+    name: string,
+    when: string | number,
+    work: (run: Run) => unknown,
+    options: ScheduleOptions = {},
+  ): ScheduledJob {
+    return new ScheduledJob(this.handle, name, when, work, options);
+  }
+
   /** Runs `work` whenever this node leads. Resolves once the signal aborts or the node leaves. */
   async runAsLeader(name: string, options: LeaderOptions, work: Work): Promise<void> {
     await campaign(this.handle, name, "repeat", options, work);
@@ -73,18 +119,30 @@ export class Node extends AttachedNode {
   }
 
   /**
-   * Stops leader jobs and leaves. Resolves to whether the cluster has confirmed the departure.
+   * Withdraws endpoints, stops jobs, and leaves. Resolves to whether the cluster has confirmed the
+   * departure.
    *
    * The loops and handlers of listeners, and this node's open requests, get `leaveTimeout` to
    * finish, and can use the whole API meanwhile. A warning counts the messages that remain. The
    * node does not wait for a loop or handler that awaits this call.
    */
   async leave(options?: WaitOptions): Promise<boolean> {
-    if (!c.gossip_stop_jobs.poll(this.handle, 0)) await c.gossip_stop_jobs.async(this.handle, -1);
+    const timeLeft = startCountdown(this.handle, options?.timeout ?? Infinity);
+    if (registrationsOf(this.handle).length) await withdraw(this.handle);
+    if (!c.gossip_stop_jobs.poll(this.handle, 0)) {
+      await c.gossip_stop_jobs.async(this.handle, timeLeft?.() ?? -1);
+    }
     c.gossip_leave_nowait(this.handle);
     await releaseAwaitingLoops(this.handle);
-    const left = waitFor(this.handle, k.WAIT_LEFT, 0, options).then(() => true);
-    return left.catch((error: unknown) => tolerate(error, "TIMEOUT", "LEFT") ?? false);
+    const limits = timeLeft ? { ...options, timeout: timeLeft() } : options;
+    const left = waitFor(this.handle, k.WAIT_LEFT, 0, limits).then(() => true);
+    return left.catch((error: unknown) => {
+      tolerate(error, "TIMEOUT", "LEFT");
+      if ((error as GossipError).code === "TIMEOUT") {
+        attempt(() => c.gossip_leave_timed_out(this.handle), "CLOSED", "LEFT", "FAILED");
+      }
+      return false;
+    });
   }
 
   /** Leaves as `leave` does and closes the node, even if it has failed. Safe to call repeatedly. */
@@ -97,7 +155,15 @@ export class Node extends AttachedNode {
 
   /** Closes the node without leaving, so that other members see a crash. For tests. */
   kill(): void {
-    if (openNodes.delete(this.handle)) c.gossip_close(this.handle);
+    if (!openNodes.delete(this.handle)) return;
+    try {
+      c.gossip_close(this.handle);
+    } finally {
+      for (const it of registrationsOf(this.handle)) void it.end(() => Promise.resolve());
+      stopPrinting(this.handle);
+      closeHooks.get(this.handle)?.();
+      closeHooks.delete(this.handle);
+    }
   }
 
   /** Whether the node is closed or closing. */

@@ -1,14 +1,26 @@
 // Leaves the cluster before a signal ends the process.
 import { constants } from "node:os";
 import { isMainThread } from "node:worker_threads";
-import { attempt, GossipError } from "./errors";
-import * as c from "./generated/calls";
-import { openNodes } from "./node";
+import { GossipError } from "./errors";
+import { closeHooks, leaveAtExit, type Node, openNodes } from "./node";
+import { registrationsOf, withdraw } from "./services";
 
 const SIGNALS = ["SIGTERM", "SIGINT", "SIGHUP"] as const;
-type Signal = (typeof SIGNALS)[number];
+type Signal = NodeJS.Signals;
+
+// Time for a program's own cleanup after it has closed its nodes. The signal then ends the process,
+// because a forgotten socket or the channel of a cluster worker would keep it alive.
+const CLEANUP_MS = 5000;
+
+/** The open nodes of `join`, each with a promise for its end. */
+const joined = new Map<Node, Promise<void>>();
+/** The joined nodes that have not had a signal yet. */
+const serving = new Set<Node>();
+/** The joined nodes whose program waits for `withdrawn`, and then closes the node itself. */
+const draining = new Set<Node>();
 
 let isInstalled = false;
+let leavesAlways = false;
 let isStopping = false;
 
 /**
@@ -19,29 +31,67 @@ let isStopping = false;
  */
 export function leaveOnSignals(): void {
   if (!isMainThread) throw new GossipError("NOT_SUPPORTED", "only the main thread gets signals");
-  if (isInstalled) return;
+  leavesAlways = true;
+  install();
+}
+
+/** @internal Handles signals while `node` is open, and withdraws it at the first one. */
+export function withdrawOnSignals(node: Node): void {
+  const closed = new Promise<void>((resolve) =>
+    closeHooks.set(node.handle, () => {
+      for (const nodes of [joined, serving, draining]) nodes.delete(node);
+      SIGNALS.forEach(update);
+      resolve();
+    }),
+  );
+  joined.set(node, closed);
+  serving.add(node);
+  install();
+}
+
+function install(): void {
+  if (!isInstalled) process.on("newListener", updateSoon).on("removeListener", update);
   isInstalled = true;
-  process.on("newListener", updateSoon).on("removeListener", update);
   SIGNALS.forEach(update);
 }
 
-// Listens only while nobody else does. Packages such as signal-exit raise a signal again if theirs
-// is the only listener, so a listener that merely did nothing would make the process ignore it.
+const hasOtherListeners = (signal: Signal) => process.listeners(signal).some((it) => it !== handle);
+
+// Packages such as signal-exit raise a signal again if theirs is the only listener, so a listener
+// that merely did nothing would make the process ignore it. Beside other listeners, this one
+// therefore runs first, and has removed itself by the time that they count.
 function update(event: string | symbol): void {
   const signal = SIGNALS.find((name) => name === event);
   if (!signal || !isInstalled) return;
-  const count = process.listenerCount(signal);
-  if (count === 0) process.on(signal, stop);
-  if (count > 1) process.off(signal, stop);
+  // A program that listens for SIGHUP usually reloads or ignores it, and keeps serving.
+  const isNeeded = hasOtherListeners(signal)
+    ? serving.size > 0 && signal !== "SIGHUP"
+    : leavesAlways || isStopping || joined.size > 0;
+  const isListening = process.listeners(signal).includes(handle);
+  if (isNeeded && !isListening) process.prependListener(signal, handle);
+  if (!isNeeded && isListening) process.off(signal, handle);
 }
 
 // "newListener" is emitted before the listener is added.
 const updateSoon = (event: string | symbol): void => process.nextTick(update, event);
 
-function stop(signal: Signal): void {
+function handle(signal: Signal): void {
+  for (const node of serving) {
+    if (registrationsOf(node.handle).some((it) => it.isAwaited)) draining.add(node);
+    // A node that has failed has nothing to withdraw.
+    withdraw(node.handle).catch(() => {});
+  }
+  serving.clear();
+  SIGNALS.forEach(update);
   // One stop often sends several signals: a closed terminal sends SIGHUP twice.
-  if (isStopping) return;
+  if (isStopping || hasOtherListeners(signal)) return;
   isStopping = true;
+  if (draining.size === 0) return stop(signal);
+  const closed = [...draining].map((node) => joined.get(node)!);
+  void Promise.all(closed).then(() => setTimeout(stop, CLEANUP_MS, signal).unref());
+}
+
+function stop(signal: Signal): void {
   // The program may exit first, because leaving ends its loops.
   process.on("exit", () => die(signal));
   process.on("uncaughtException", reportWhileStopping);
@@ -61,9 +111,7 @@ function die(signal: Signal): void {
   isInstalled = false;
   try {
     // A signal skips the library's exit hook.
-    for (const node of openNodes.keys()) {
-      attempt(() => c.gossip_leave_flush(node), "TIMEOUT", "FAILED");
-    }
+    for (const node of openNodes.keys()) leaveAtExit(node);
     process.removeAllListeners(signal).kill(process.pid, signal);
   } finally {
     // The first process of a container is immune to signals that it does not handle, and Windows

@@ -117,7 +117,12 @@ export class State extends Methods {
   /** Reads a shared value, or `fallback` if it is missing, has another type or is not synced. */
   sharedValue<T extends Value>(key: string, fallback: T): Widened<T> {
     const entry = attempt(() => this.getShared(key), "NOT_READY");
-    const value = entry && asTypeOf(entry.value, fallback);
+    let value = entry && asTypeOf(entry.value, fallback);
+    if (value === undefined && typeof entry?.value === "string") {
+      const read = () => c.gossip_get(this.handle, undefined, key, k.GET_SHARED | k.GET_PARSED);
+      const parsed = attempt(read, "NOT_READY")?.[0];
+      value = parsed && asTypeOf(parsed.value, fallback);
+    }
     if (entry && value === undefined) {
       const expected = typeOf(fallback);
       attempt(() => c.gossip_shared_reject(this.handle, key, entry.seq, expected), "NOT_READY");
