@@ -15,6 +15,10 @@
 //	node.Set("load", clustergossip.Float(0.7))
 //	entries, err := node.Get("load") // member id -> Entry
 //
+// A service starts with [Join] instead. It can then publish an endpoint with
+// [Node.RegisterService], find other services with [Node.Service], and run jobs at set times with
+// [Node.Schedule].
+//
 // The native library libcluster_gossip implements the protocol. Programs in C, C++, C#, Python and
 // Rust load the same library: all of them can be members of one cluster, and each reads values as
 // types of its own language.
@@ -28,10 +32,10 @@
 // # Goroutines
 //
 // Any goroutine may call any function or method, unless its documentation says otherwise. Only
-// [Node.Close] and methods with a context may block. A goroutine that waits for changes, members,
-// agreement or acknowledgements holds no thread. On Linux, up to 16 subscriptions at a time hold
-// two file descriptors each, and wait in Go's own poller. All other waits share one thread, and
-// hold no descriptor. The library never calls into Go.
+// [Node.Close], [Registration.Close] and calls with a context may block. A goroutine that waits for
+// changes, members, agreement or acknowledgements holds no thread. On Linux, up to 16 subscriptions
+// at a time hold two file descriptors each, and wait in Go's own poller. All other waits share one
+// thread, and hold no descriptor. The library never calls into Go.
 //
 // # Changes
 //

@@ -94,25 +94,26 @@ func (n *Node) Leading(ctx context.Context, name string, options LeaderOptions,
 	if err != nil {
 		return err
 	}
-	_, err = n.runTerm(ctx, id, term, work)
+	_, err = n.runTerm(ctx, leaderJob{id: id, work: work}, term)
 	return err
 }
 
-// runTerm calls work with a context that ends with the term. It also returns whether the error
+// runTerm calls the work with a context that ends with the term. It also returns whether the error
 // only reports that cancellation.
-func (n *Node) runTerm(ctx context.Context, id watchID, term uint64,
-	work func(context.Context, *Lead) error) (canceled bool, err error) {
+func (n *Node) runTerm(ctx context.Context, job leaderJob, term uint64) (canceled bool, err error) {
 	ctx, stop := context.WithCancelCause(ctx)
 	// Runs before id.free, so that goroutines of the work are stopped before the node resigns.
 	defer stop(nil)
-	lead := &Lead{node: n, id: id, term: term, stop: stop}
-	leads.Store(lead, nil)
-	defer leads.Delete(lead)
-	if n.leaving.Load() {
-		return true, n.withReason(newError(ErrLeft, ""))
+	lead := &Lead{node: n, id: job.id, term: term, stop: stop}
+	if !job.isScheduled {
+		leads.Store(lead, nil)
+		defer leads.Delete(lead)
+		if n.leaving.Load() {
+			return true, n.withReason(newError(ErrLeft, ""))
+		}
 	}
 	go func() { stop(cmp.Or(n.await(ctx, waitTermEnd, term), ErrTermEnded)) }()
-	err = work(ctx, lead)
+	err = job.work(ctx, lead)
 	cause := context.Cause(ctx)
 	if cause != nil && errors.Is(err, ctx.Err()) && !errors.Is(err, cause) {
 		err = fmt.Errorf("%w: %w", err, cause)

@@ -5,7 +5,6 @@ package clustergossip
 import (
 	"cmp"
 	"context"
-	"errors"
 	"runtime"
 	"time"
 )
@@ -23,8 +22,20 @@ type JobOptions struct {
 	Timeout time.Duration
 	// Retry keeps the job running when its work fails or panics. The node logs the failure,
 	// releases the lease, and campaigns again after a backoff of 1 s that doubles up to 30 s.
-	// [Node.RunIfElected] ignores it.
+	// [Node.RunIfElected] ignores it. With the setting defaults=2, it is the default.
 	Retry bool
+	// NoRetry lets a failure end the job even with defaults=2. Retry takes precedence.
+	NoRetry bool
+}
+
+// leaderJob is a campaign, and the work that it runs in each term.
+type leaderJob struct {
+	id   watchID
+	work func(context.Context, *Lead) error
+	// Limits each wait for a term; 0 for no limit.
+	timeout time.Duration
+	// Only the library ends a scheduled run, because a canceled run would have to be repeated.
+	isScheduled bool
 }
 
 // RunAsLeader calls work whenever this node leads the named election.
@@ -34,8 +45,8 @@ type JobOptions struct {
 // lifted.
 //
 // RunAsLeader returns nil when the node leaves or is closed, and an error that wraps that of ctx
-// when ctx is done. An error of work is logged. It also ends the call, unless Retry is set or the
-// term was already lost. The other errors are those of [Node.Leading].
+// when ctx is done. An error of work is logged. It also ends the call, unless the job is retried
+// (see [JobOptions]) or the term was already lost. The other errors are those of [Node.Leading].
 func (n *Node) RunAsLeader(ctx context.Context, name string, options JobOptions,
 	work func(ctx context.Context, lead *Lead) error) error {
 	defer runtime.KeepAlive(n)
@@ -44,16 +55,23 @@ func (n *Node) RunAsLeader(ctx context.Context, name string, options JobOptions,
 		return err
 	}
 	defer id.free()
-	if options.Retry {
+	if options.Retry || n.hasLevel2() && !options.NoRetry {
 		work = recovering(work)
 	}
+	return n.runJob(ctx, leaderJob{id: id, work: work, timeout: options.Timeout})
+}
+
+// runJob runs the work in each term, until the job is over or a failure ends it.
+func (n *Node) runJob(ctx context.Context, job leaderJob) error {
 	for {
-		term, err := n.awaitTerm(ctx, id, options.Timeout)
+		term, err := n.awaitTerm(ctx, job.id, job.timeout)
 		if term == 0 || err != nil {
 			return err
 		}
-		if canceled, err := n.runTerm(ctx, id, term, work); err != nil && !canceled {
-			if goesOn, _ := gossip_term_failed(id, term, []byte(err.Error())); goesOn == 0 {
+		// A scheduled run counts as a success unless its failure is reported.
+		if canceled, err := n.runTerm(ctx, job, term); err != nil && (job.isScheduled || !canceled) {
+			goesOn, _ := gossip_term_failed(job.id, term, []byte(failureText(err)))
+			if goesOn == 0 && !job.isScheduled {
 				return err
 			}
 		}
@@ -78,7 +96,7 @@ func (n *Node) RunIfElected(ctx context.Context, name string, options JobOptions
 	if term == 0 || err != nil {
 		return false, err
 	}
-	canceled, err := n.runTerm(ctx, id, term, work)
+	canceled, err := n.runTerm(ctx, leaderJob{id: id, work: work}, term)
 	if err != nil && !canceled {
 		_, _ = gossip_term_failed(id, term, []byte(err.Error()))
 	}
@@ -109,19 +127,27 @@ func (n *Node) watchJob(ctx context.Context, name string, options JobOptions, fl
 	}
 	if options.Retry {
 		flags |= jobRetry
+	} else if options.NoRetry {
+		flags |= jobNoRetry
 	}
 	id, err := gossip_watch_job(n.id, name, election.nativeQuorum(),
 		options.Lease, options.Watchdog, flags)
 	return id, n.withReason(err)
 }
 
-// awaitJobs stops the node's jobs, and waits for their work within leave_timeout and ctx.
-func (n *Node) awaitJobs(ctx context.Context) {
-	if !errors.Is(gossip_stop_jobs(n.id, 0), ErrTimeout) || contextError(ctx) != nil {
+// stopWork withdraws the node's endpoints and stops its jobs. It waits for clients and for the work
+// of the jobs, within the library's limits and ctx.
+func (n *Node) stopWork(ctx context.Context) {
+	_ = gossip_stop_jobs(n.id, 0)
+	if contextError(ctx) != nil {
+		n.endServices()
 		return
 	}
 	stopped := make(chan error, 1)
-	go func() { stopped <- gossip_stop_jobs(n.id, -1) }()
+	go func() {
+		n.withdraw()
+		stopped <- gossip_stop_jobs(n.id, -1)
+	}()
 	select {
 	case <-stopped:
 	case <-ctx.Done():

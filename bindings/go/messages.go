@@ -75,7 +75,8 @@ func (n *Node) Listen(topic string, options ListenOptions) (*Subscription, error
 // fails the request. The goroutine ends with the context or the node. When the context ends, the
 // waiting requests are refused, so that their callers can retry.
 //
-// A panic in the handler ends the process, unless you wrap the handler in [RecoverPanics].
+// With the setting defaults=2, a panic in the handler fails only its request. Otherwise it ends the
+// process, unless you wrap the handler in [RecoverPanics].
 func (n *Node) OnRequest(ctx context.Context, topic string,
 	handler func(Change) (Value, error)) error {
 	if ctx == nil || handler == nil {
@@ -84,6 +85,9 @@ func (n *Node) OnRequest(ctx context.Context, topic string,
 	requests, err := n.Listen(topic, ListenOptions{Replies: true})
 	if err != nil {
 		return err
+	}
+	if n.hasLevel2() {
+		handler = RecoverPanics(handler)
 	}
 	go func() {
 		defer requests.Close()

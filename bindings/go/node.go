@@ -3,6 +3,7 @@
 package clustergossip
 
 import (
+	"context"
 	"encoding/json"
 	"runtime"
 	"sync"
@@ -26,6 +27,9 @@ type Node struct {
 	loops   *loops
 	queues  *requestQueues
 	cleanup runtime.Cleanup
+	// Done once the node withdraws its endpoints.
+	serving     context.Context
+	stopServing context.CancelFunc
 }
 
 // ---- this node

@@ -3,6 +3,7 @@
 package clustergossip
 
 import (
+	"context"
 	"os"
 	"runtime"
 )
@@ -130,6 +131,7 @@ func adopt(id nodeID) (*Node, error) {
 		return nil, err
 	}
 	n.member = self.ID
+	n.serving, n.stopServing = context.WithCancel(context.Background())
 	n.cleanup = runtime.AddCleanup(n, nodeID.abandon, n.id)
 	runtime.AddCleanup(n, (*requestQueues).close, n.queues)
 	return n, nil

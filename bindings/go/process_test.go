@@ -144,13 +144,13 @@ func TestWithoutCgo(t *testing.T) {
 	}
 }
 
-// Runs the program of README.md in a module of its own, like a user's.
+// Builds the programs of README.md in a module of their own, like a user's.
 func TestReadme(t *testing.T) {
 	text, err := os.ReadFile("README.md")
 	must(t, err)
 	found := regexp.MustCompile("(?s)```go\n(package main\n.*?)```").FindAllStringSubmatch(
 		string(text), -1)
-	if len(found) != 1 {
+	if len(found) != 2 {
 		t.Fatalf("%d programs in README.md", len(found))
 	}
 	binding, err := os.Getwd()
@@ -160,7 +160,12 @@ func TestReadme(t *testing.T) {
 	module := fmt.Sprintf("module readme\n\ngo 1.24\n\nrequire %s v0.4.0\n\nreplace %s => %s\n",
 		path, path, binding)
 	must(t, os.WriteFile(filepath.Join(folder, "go.mod"), []byte(module), 0o600))
+	// The service is not run, because it listens on a fixed port.
 	must(t, os.WriteFile(filepath.Join(folder, "main.go"), []byte(found[0][1]), 0o600))
+	if out, err := goTool(t, nil, "vet", "-C", folder, "."); err != nil {
+		t.Errorf("%v\n%s", err, out)
+	}
+	must(t, os.WriteFile(filepath.Join(folder, "main.go"), []byte(found[1][1]), 0o600))
 	out, err := goTool(t, nil, "run", "-C", folder, ".")
 	if err != nil || !strings.Contains(out, "set load to 0.7") {
 		t.Errorf("%v\n%s", err, out)

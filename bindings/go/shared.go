@@ -52,8 +52,12 @@ func (n *Node) Unshare(key string) (uint64, error) {
 //
 // It fails with ErrNotReady while the node is not synced.
 func (n *Node) GetShared(key string) (Entry, bool, error) {
+	return n.getShared(key, 0)
+}
+
+func (n *Node) getShared(key string, flags uint32) (Entry, bool, error) {
 	defer runtime.KeepAlive(n)
-	list, err := gossip_get(n.id, nil, key, getShared)
+	list, err := gossip_get(n.id, nil, key, getShared|flags)
 	if err != nil {
 		return Entry{}, false, err
 	}
@@ -66,11 +70,19 @@ func (n *Node) GetShared(key string) (Entry, bool, error) {
 //
 // It returns the fallback if there is no value, if the value does not fit the type, or if the node
 // is not synced yet. For an invalid key or a closed node, it returns the fallback and an error.
+// With the setting defaults=2, a text that spells a boolean or a number fits that type.
 func SharedValue[T Plain](n *Node, key string, fallback T) (T, error) {
 	entry, found, err := n.GetShared(key)
 	if found {
 		if value, err := As[T](entry.Value); err == nil {
 			return value, nil
+		}
+		if _, isText := entry.Value.(Text); isText {
+			// A failed read has no value, which As refuses.
+			parsed, _, _ := n.getShared(key, getParsed)
+			if value, err := As[T](parsed.Value); err == nil {
+				return value, nil
+			}
 		}
 		_ = gossip_shared_reject(n.id, key, entry.Seq, fmt.Sprintf("%T", fallback))
 	}

@@ -40,7 +40,8 @@ func (n *Node) WaitAnnounced(ctx context.Context) error {
 // It fails with ErrTimeout if too few members acknowledge within the setting leave_timeout, or with
 // an error that wraps the context's if the context ends first. The node leaves in both cases.
 //
-// The work of [Node.RunAsLeader] is canceled first, and gets up to leave_timeout to return.
+// Endpoints are withdrawn first, and the work of [Node.RunAsLeader] is canceled. That work and
+// scheduled runs get up to leave_timeout to return, or 25 s with defaults=2.
 //
 // Loops over listeners, the handlers of [Node.OnRequest] and this node's open requests then get
 // leave_timeout to finish, and can use the whole API meanwhile. A warning counts the messages that
@@ -48,13 +49,17 @@ func (n *Node) WaitAnnounced(ctx context.Context) error {
 func (n *Node) Leave(ctx context.Context) error {
 	defer n.loops.blockOwn()()
 	n.stopLeads()
-	n.awaitJobs(ctx)
+	n.stopWork(ctx)
 	if err := gossip_leave_nowait(n.id); err != nil {
 		return err
 	}
 	err := n.await(ctx, waitLeft, 0)
 	if why, is := err.(*Error); is && why.Status == ErrLeft {
 		return newError(ErrTimeout, why.Message)
+	}
+	if err != nil && ctx != nil && ctx.Err() != nil {
+		// The process may exit next, which must not look like a crash.
+		_ = gossip_leave_timed_out(n.id)
 	}
 	return err
 }
@@ -159,7 +164,7 @@ func (n *Node) Err() error {
 // calls that wait for the node fail with ErrClosed. Because the node leaves first, that error may
 // match ErrLeft too. A second call only waits for the first one.
 //
-// Leader jobs, handlers and open requests finish first, as described at [Node.Leave].
+// Endpoints are withdrawn first, and jobs, handlers and open requests finish; see [Node.Leave].
 func (n *Node) Close() error {
 	return n.end(true)
 }
@@ -187,6 +192,8 @@ func (n *Node) end(leave bool) (err error) {
 		if err = gossip_close(n.id); err != nil {
 			err = fmt.Errorf("closing node %s: %w", n.member, err)
 		}
+		// Only now, because Kill must not announce a withdrawal.
+		n.endServices()
 	})
 	return err
 }

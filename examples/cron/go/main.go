@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"log"
-	"log/slog"
 	"os"
 	"os/signal"
 	"syscall"
@@ -14,8 +13,6 @@ import (
 
 	cg "github.com/cluster-gossip/cluster-gossip/bindings/go"
 )
-
-const interval = time.Second
 
 func report(node *cg.Node, path string, term uint64) error {
 	if paused, err := cg.SharedValue(node, "reports/paused", false); paused || err != nil {
@@ -29,36 +26,19 @@ func report(node *cg.Node, path string, term uint64) error {
 	return errors.Join(err, file.Close())
 }
 
-func schedule(ctx context.Context, node *cg.Node, lead *cg.Lead, path string) error {
-	for {
-		// Follows the wall clock, so that a new leader keeps the schedule.
-		due := time.Now().Truncate(interval).Add(interval)
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-time.After(time.Until(due)):
-		}
-		// After a pause of the process, the timer can fire before the context is done.
-		if lead.Left() == 0 {
-			return nil
-		}
-		if err := report(node, path, lead.Term()); err != nil {
-			return err
-		}
-	}
-}
-
-func run(ctx context.Context, path string) error {
-	node, err := cg.OpenEnv()
+func serve(ctx context.Context, path string) error {
+	node, err := cg.Join(ctx, "default")
 	if err != nil {
 		return err
 	}
-	defer node.Close()
-	if err := node.LogTo(context.Background(), slog.Default()); err != nil {
-		return err
+	defer node.Close() // Waits for a running report.
+	_, err = node.Schedule("reports", time.Second, func(_ context.Context, run cg.Run) error {
+		return report(node, path, run.Term)
+	})
+	if err == nil {
+		<-ctx.Done()
 	}
-	return node.RunAsLeader(ctx, "reports", cg.JobOptions{Retry: true},
-		func(ctx context.Context, lead *cg.Lead) error { return schedule(ctx, node, lead, path) })
+	return err
 }
 
 func main() {
@@ -71,7 +51,7 @@ func main() {
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), signals...)
 	defer stop()
-	if err := run(ctx, os.Args[1]); err != nil && !errors.Is(err, context.Canceled) {
+	if err := serve(ctx, os.Args[1]); err != nil && !errors.Is(err, context.Canceled) {
 		log.Fatal(err)
 	}
 }
