@@ -1,8 +1,8 @@
 """Cluster Gossip: membership and small shared state for a cluster, without a server.
 
-    from cluster_gossip import Node
+    import cluster_gossip
 
-    with Node(cluster="shop", seeds=["10.0.0.1:4711"]) as node:
+    with cluster_gossip.join("shop") as node:
         node.set("load", 0.7)
         for member, entry in node.get("load").items():
             print(member, entry.value)
@@ -31,6 +31,7 @@ from ._constants import (
 from ._dispatch import Subscription
 from ._error_classes import *
 from ._feeds import AsyncChanges, Changes
+from ._join import join as join  # Not in __all__, where it would shadow os.path.join.
 from ._leader import Lead, LeaseLostError
 from ._leader_job import LeaderJob
 from ._loader import LibraryError, load, version
@@ -39,6 +40,8 @@ from ._native import new_key
 from ._node import Node
 from ._options import LiveSettings, Settings
 from ._records import Any, Ban, Change, Entry, Member, ReadValue, Roster, Topology, Value
+from ._schedules import Run, ScheduledJob
+from ._services import Registration, Service
 from ._settings import Setting, SettingValue, settings
 from ._termination import leave_on_signals
 from ._views import View
@@ -71,9 +74,13 @@ __all__ = [
     "Node",
     "NodeState",
     "ReadValue",
+    "Registration",
     "Reply",
     "ReplyStatus",
     "Roster",
+    "Run",
+    "ScheduledJob",
+    "Service",
     "Setting",
     "SettingValue",
     "Settings",
@@ -95,4 +102,4 @@ if TYPE_CHECKING:
 
 
 def __dir__() -> list[str]:
-    return sorted([*__all__, *_error_classes.__all__])
+    return sorted(["join", *__all__, *_error_classes.__all__])

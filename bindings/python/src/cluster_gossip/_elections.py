@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from . import _calls, _termination
-from ._constants import JOB_ONCE, JOB_RETRY
+from ._constants import JOB_NO_RETRY, JOB_ONCE, JOB_RETRY
 from ._leader import Candidacy, LeaseLostError, Quorum, election
 from ._leader_job import AsyncWork, LeaderJob, Work
 from ._state import State
@@ -21,7 +21,7 @@ class Elections(State):
         quorum: Quorum = "auto",
         lease: Seconds = 3,
         watchdog: Seconds | None = None,
-        retry: bool = False,
+        retry: bool | None = None,
     ) -> None:
         """Calls ``work(lead)`` whenever this node leads, until the node leaves or is closed.
 
@@ -30,7 +30,7 @@ class Elections(State):
 
         An exception of the work is logged. With ``retry``, the node then campaigns again after a
         backoff of 1 s that doubles up to 30 s. Otherwise the exception ends the call, unless the
-        term was already lost.
+        term was already lost. ``retry`` is on by default with ``defaults=2``, as after ``join``.
 
         With ``watchdog``, the term ends if ``lead.report_progress()`` is not called for that long.
         """
@@ -44,7 +44,7 @@ class Elections(State):
         quorum: Quorum = "auto",
         lease: Seconds = 3,
         watchdog: Seconds | None = None,
-        retry: bool = False,
+        retry: bool | None = None,
     ) -> None:
         """Like :meth:`run_as_leader`, but runs the work in a task that ends with its term.
 
@@ -98,10 +98,11 @@ class Elections(State):
         quorum: Quorum = "auto",
         lease: Seconds = 3,
         watchdog: Seconds | None = None,
-        retry: bool = False,
+        retry: bool | None = None,
     ) -> LeaderJob:
         """Starts to campaign like :meth:`run_as_leader`, and returns a job to run and stop."""
-        return self._job(election(name, quorum, lease), watchdog, JOB_RETRY if retry else 0, None)
+        flags = 0 if retry is None else JOB_RETRY if retry else JOB_NO_RETRY
+        return self._job(election(name, quorum, lease), watchdog, flags, None)
 
     def _job(
         self,
@@ -113,4 +114,6 @@ class Elections(State):
         name, _, lease_ms = encoded
         watchdog_ms = milliseconds("watchdog", watchdog)
         watch = Candidacy(self, _calls.gossip_watch_job, *encoded, watchdog_ms, flags)
-        return LeaderJob(watch, name, lease_ms / 1000, timeout, retry=bool(flags & JOB_RETRY))
+        is_default = not flags and int(_calls.gossip_setting_get(self._id, "defaults")) > 1
+        retry = is_default or bool(flags & JOB_RETRY)
+        return LeaderJob(watch, name, lease_ms / 1000, timeout, retry=retry)

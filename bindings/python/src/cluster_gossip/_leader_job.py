@@ -74,7 +74,7 @@ class LeaderJob(Unique):
                 if (lead := self._take_lead()) is None:
                     return has_led
                 has_led = True
-                await self._join(asyncio.create_task(_run_term(work, lead)), lead)
+                await self._join(asyncio.create_task(run_term(work, lead)), lead)
 
     def _claim(self) -> contextlib.closing[Candidacy]:
         # A second caller would release the lease under the first caller's work.
@@ -141,7 +141,7 @@ def _not_blocking(work: object) -> TypeError:
     )
 
 
-async def _run_term(work: AsyncWork, lead: Lead) -> bool:
+async def run_term(work: AsyncWork, lead: Lead) -> bool:
     """Returns True if the term ended before the work did."""
 
     async def call() -> None:

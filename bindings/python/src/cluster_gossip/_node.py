@@ -25,6 +25,8 @@ from ._members import Members
 from ._messages import Messaging
 from ._native import survivors
 from ._records import Member
+from ._schedules import Schedules
+from ._services import Services
 from ._settings import encode, takes_secrets
 from ._threads import on_own_thread
 from ._times import Seconds, deadline, wait_slice
@@ -55,7 +57,7 @@ def _abandon(library: ctypes.CDLL, node: c_uint64, owner: weakref.ref[Node]) -> 
         library.gossip_close_nowait(node)
 
 
-class Node(Members, Messaging):
+class Node(Members, Messaging, Services, Schedules):
     """One member of a cluster, in this process.
 
         node = Node(cluster="shop", seeds=["10.0.0.1:4711"], tags={"role": "web"})
@@ -305,16 +307,19 @@ class Node(Members, Messaging):
         otherwise False; the departure is announced in both cases. The node can still be read, but
         not written.
 
-        Leader jobs are stopped first, and their work gets up to ``leave_timeout`` to return.
-        Callbacks, loops over listeners and this node's open requests then get ``leave_timeout`` to
-        finish, and can use the whole API meanwhile. A warning counts the messages that remain. The
-        node does not wait for a callback or loop that this call blocks.
+        Endpoints are withdrawn first. Then jobs are stopped, and their work gets up to
+        ``leave_timeout`` to return, or 25 s with ``defaults=2``. Callbacks, loops over listeners
+        and this node's open requests then get ``leave_timeout`` to finish, and can use the whole
+        API meanwhile. A warning counts the messages that remain. The node does not wait for a
+        callback or loop that this call blocks.
         """
         with self._pausing_blocked_readers(is_blocking=True):
             return self._leave(timeout)
 
     def _leave(self, timeout: Optional[Seconds]) -> bool:
         end, stop_jobs = deadline(timeout), partial(self._library.gossip_stop_jobs, self._id)
+        if self._registrations and timeout is None:
+            self._library.gossip_withdraw(self._id)
         while stop_jobs(0) == _constants.ERR_TIMEOUT and (slice_ms := wait_slice(end)):
             _green.wait(stop_jobs, slice_ms)
         _calls.gossip_leave_nowait(self._id)
@@ -330,6 +335,7 @@ class Node(Members, Messaging):
                     return False
                 except errors.TimeoutError:
                     if not slice_ms:
+                        self._library.gossip_leave_timed_out(self._id)
                         return False
 
     @contextlib.contextmanager

@@ -13,3 +13,6 @@ class OpenNode(Unique):
     _library: ctypes.CDLL
     # 0 until the node is open.
     _id = 0
+    _handle: ctypes.c_uint64
+    # Replaced instead of changed, because a signal handler reads it.
+    _registrations: frozenset[object] = frozenset()

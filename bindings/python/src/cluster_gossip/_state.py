@@ -24,6 +24,14 @@ _ABSENT: AnyType = object()
 T = TypeVar("T")
 
 
+def _like(default: object, entry: Entry) -> object:
+    """Converts a value to the type of a default."""
+    if isinstance(default, Enum):
+        # Raises ValueError for a member that a newer version has added.
+        return type(default)(entry.as_type(type(default.value)))
+    return entry.value if default is None else entry.as_type(type(default))
+
+
 class State(Subscribing):
     """Base class of :class:`Node`."""
 
@@ -186,18 +194,20 @@ class State(Subscribing):
 
         Returns ``default`` if the key has no value, the value has another type, or the node is not
         synced yet. Numbers convert as in :meth:`Entry.as_type`. None accepts a value of any type.
-        An enum is looked up by value. A value that does not fit causes a warning.
+        An enum is looked up by value. A value that does not fit causes a warning. With
+        ``defaults=2``, a text such as ``"false"`` counts as the boolean or number that it spells.
         """
         try:
             if (entry := self.get_shared(key)) is None:
                 return default
         except errors.NotReadyError:
             return default
-        with suppress(errors.WrongTypeError):
-            if not isinstance(default, Enum):
-                return entry.value if default is None else entry.as_type(type(default))
-            with suppress(ValueError):  # for example, a member that a newer version has added
-                return type(default)(entry.as_type(type(default.value)))
+        with suppress(errors.WrongTypeError, ValueError):
+            return _like(default, entry)
+        with suppress(errors.GossipError, ValueError):
+            flags = _constants.GET_SHARED | _constants.GET_PARSED
+            for parsed in _calls.gossip_get(self._id, None, key, flags):
+                return _like(default, parsed)
         with suppress(errors.GossipError):
             _calls.gossip_shared_reject(self._id, key, entry.seq, type(default).__name__)
         return default

@@ -33,7 +33,7 @@ def leave_on_signals() -> None:
         # Windows has no SIGHUP.
         number = getattr(signal, name, None)
         if number is not None and signal.getsignal(number) == signal.SIG_DFL:
-            signal.signal(number, _on_signal)
+            signal.signal(number, on_signal)
 
 
 async def finish_leaving() -> None:
@@ -50,7 +50,7 @@ async def finish_leaving() -> None:
             await node.leave_async()
 
 
-def _on_signal(number: int, _frame: object) -> None:
+def on_signal(number: int, _frame: object) -> None:
     # One stop often sends several signals: a closed terminal sends SIGHUP twice.
     if os.getpid() in _stopping:
         return

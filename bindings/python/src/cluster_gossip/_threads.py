@@ -1,10 +1,12 @@
-"""Runs blocking calls for asyncio on threads of their own."""
+"""Runs blocking calls for asyncio on threads of their own, and loops in the background."""
 
 from __future__ import annotations
 
 import asyncio
+import concurrent.futures
+import contextvars
 import threading
-from typing import Callable, TypeVar
+from typing import Any, Callable, Coroutine, TypeVar
 
 from . import _signals
 
@@ -49,3 +51,46 @@ async def on_own_thread(call: Callable[[], T]) -> T:
     if errors:
         raise errors[0]
     return results[0]
+
+
+#: An event loop keeps only weak references to its tasks.
+_tasks: set[asyncio.Task[None]] = set()
+
+
+def running_loop() -> asyncio.AbstractEventLoop | None:
+    """Returns the event loop of this thread, if one is running."""
+    try:
+        return asyncio.get_running_loop()
+    except RuntimeError:
+        return None
+
+
+def start_task(work: Coroutine[Any, None, None]) -> None:
+    """Runs a coroutine in the current event loop until it returns."""
+    task = asyncio.ensure_future(work)
+    _tasks.add(task)
+    task.add_done_callback(_tasks.discard)
+
+
+def start_thread(purpose: str, work: Callable[[], None]) -> None:
+    """Runs the application's code on a thread that does not keep the process alive.
+
+    The thread keeps its signal mask, because child processes inherit it.
+    """
+    run, name = contextvars.copy_context().run, f"cluster-gossip-{purpose}"
+    threading.Thread(target=run, args=[work], name=name, daemon=True).start()
+
+
+async def in_background(call: Callable[[], T]) -> T:
+    """Like :func:`on_own_thread`, for a call that may never return, and must not block the exit."""
+    result: concurrent.futures.Future[T] = concurrent.futures.Future()
+    result.set_running_or_notify_cancel()
+
+    def run() -> None:
+        try:
+            result.set_result(call())
+        except Exception as error:
+            result.set_exception(error)
+
+    start_thread("call", run)
+    return await asyncio.wrap_future(result)

@@ -1,0 +1,148 @@
+"""Services with health. The library decides when an endpoint is published."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import inspect
+from typing import Callable
+
+from . import _calls, _constants, errors
+from ._native import Unique
+from ._open_node import OpenNode
+from ._threads import in_background, on_own_thread, running_loop, start_task, start_thread
+from ._watch import Watch
+
+#: A regular or async function. It fails if it raises, or returns a false value other than None.
+Check = Callable[[], object]
+
+_INTERVAL = _constants.CHECK_INTERVAL_MS / 1000
+_TIMEOUT = _constants.CHECK_TIMEOUT_MS / 1000
+
+
+class Registration(Unique):
+    """This node's endpoint of a service. Made by :meth:`Node.register_service`."""
+
+    def __init__(self, node: OpenNode, name: str, endpoint: str, flags: int) -> None:
+        self._watch = Watch(node, _calls.gossip_service_register, name, endpoint, flags)
+        # The node owns it, so that the caller may ignore the result.
+        node._registrations = node._registrations | {self}
+
+    def close(self) -> None:
+        """Withdraws the endpoint, and waits up to 1 s until clients have stopped using it."""
+        node = self._watch.node
+        node._library.gossip_service_withdraw(self._watch.id)
+        self._watch.close()
+        node._registrations = node._registrations - {self}
+
+    async def aclose(self) -> None:
+        """Like :meth:`close`, for asyncio."""
+        await on_own_thread(self.close)
+
+    def _start(self, check: Check | None) -> None:
+        if running_loop() is not None:
+            start_task(self._check_on_loop(check))
+        elif check is not None:
+            start_thread("check", lambda: self._check_on_thread(check))
+
+    def _check_on_thread(self, check: Check) -> None:
+        # The report and the wait both fail once the endpoint is withdrawn.
+        with contextlib.suppress(errors.GossipError):
+            while True:
+                try:
+                    result = check()
+                    if inspect.isawaitable(result):
+                        result = asyncio.run(_with_timeout(result))
+                    error = _error_of(result)
+                except Exception as failure:  # noqa: BLE001 (published as the reason)
+                    error = repr(failure)
+                self._report(error)
+                with contextlib.suppress(errors.TimeoutError):
+                    self._watch.wait(0, _INTERVAL)
+
+    async def _check_on_loop(self, check: Check | None) -> None:
+        """Reports from the event loop, so that the library notices if the loop hangs."""
+        with contextlib.suppress(errors.GossipError):
+            while True:
+                self._report("" if check is None else await _run_on_loop(check))
+                await asyncio.sleep(_INTERVAL)
+
+    def _report(self, error: str) -> None:
+        _calls.gossip_service_report(self._watch.id, error.encode(errors="replace"))
+
+
+def _error_of(result: object) -> str:
+    return "" if result is None or result else f"the check returned {result!r}"
+
+
+async def _with_timeout(result: object) -> object:
+    if not inspect.isawaitable(result):
+        return result
+    # A task of its own, so that a cancellation inside the check does not end the checks.
+    task = asyncio.ensure_future(result)
+    try:
+        await asyncio.wait_for(asyncio.gather(task, return_exceptions=True), _TIMEOUT)
+    except asyncio.TimeoutError:
+        raise TimeoutError(f"the check did not return within {_TIMEOUT:g} s") from None
+    if task.cancelled():
+        raise RuntimeError("the check was cancelled")
+    return task.result()
+
+
+async def _run_on_loop(check: Check) -> str:
+    try:
+        result = check() if inspect.iscoroutinefunction(check) else await in_background(check)
+        return _error_of(await _with_timeout(result))
+    except Exception as failure:  # noqa: BLE001 (published as the reason)
+        return repr(failure)
+
+
+class Service:
+    """A client's view of a service. Made by :meth:`Node.service`. Its calls read local memory."""
+
+    def __init__(self, node: OpenNode, name: str) -> None:
+        self._node, self._name = node, name
+
+    def __repr__(self) -> str:
+        return f"<cluster_gossip.Service {self._name!r}>"
+
+    def pick(self) -> str:
+        """Returns the next of the :meth:`endpoints`, in turn, or raises :class:`NotFoundError`."""
+        return _calls.gossip_service_pick(self._node._id, self._name).decode()
+
+    def endpoints(self) -> list[str]:
+        """Returns the distinct healthy endpoints.
+
+        If none is healthy, these are the endpoints whose check fails, or else the last known ones.
+        """
+        rows = _calls.gossip_service_endpoints(self._node._id, self._name)
+        return [texts[0] for texts, _ in rows]
+
+
+class Services(OpenNode):
+    """Service discovery. A base class of :class:`Node`."""
+
+    def register_service(
+        self, name: str, endpoint: str, *, check: Check | None = None, probe: bool = True
+    ) -> Registration:
+        """Publishes ``endpoint`` under the service ``name`` while it is healthy.
+
+        An endpoint without a host, such as ``"http://:8000"``, gets this node's address. It is
+        first published when it accepts a connection. Behind NAT, turn that off with ``probe``.
+
+        ``check`` is a regular or async function that runs every 2 s. It fails by raising or by
+        returning False. The endpoint is withdrawn while no check has succeeded for 10 s. If you
+        call this in an event loop, it is also withdrawn while that loop hangs.
+        """
+        if check is not None and not callable(check):
+            raise TypeError(f"check must be a function, not {check!r:.100}")
+        flags = 0 if probe else _constants.SERVICE_NO_PROBE
+        if check is not None or running_loop() is not None:
+            flags |= _constants.SERVICE_CHECKED
+        registration = Registration(self, name, endpoint, flags)
+        registration._start(check)
+        return registration
+
+    def service(self, name: str) -> Service:
+        """Finds the endpoints of the service ``name``: ``node.service("orders").pick()``."""
+        return Service(self, name)

@@ -1,0 +1,172 @@
+"""join, and what level 2 changes in this binding."""
+
+import asyncio
+import enum
+import signal
+import sys
+
+import cluster_gossip
+import pytest
+from cluster_gossip import MemberStatus, Node, _join, errors
+from conftest import cluster_name, ending, program, run, until
+
+posix = pytest.mark.skipif(sys.platform == "win32", reason="needs POSIX signals")
+
+
+@pytest.fixture
+def join(node, monkeypatch):
+    """Joins the cluster of `node`, without changing the signal handlers of the test run."""
+    monkeypatch.setattr(_join._withdrawal, "withdraw_on_signals", lambda _: None)
+    monkeypatch.setenv("CLUSTER_GOSSIP_SEEDS", node.address)
+    name = node.setting("cluster")
+    return lambda name=name, **more: cluster_gossip.join(name, bind="127.0.0.1:0", **more)
+
+
+def test_join_reads_the_environment_and_returns_a_synced_node(node, join):
+    node.share("checkout", False)
+    with join() as joined:
+        assert (type(joined), joined.setting("defaults")) == (Node, "2")
+        assert joined.shared_value("checkout", True) is False
+    assert "join" not in cluster_gossip.__all__
+
+
+def test_join_in_an_event_loop_is_synced_however_it_is_used(node, join):
+    node.share("checkout", False)
+
+    async def main():
+        async with join() as entered:
+            assert entered.shared_value("checkout", True) is False
+        for joined in (await join(), join()):
+            assert joined.shared_value("checkout", True) is False
+            assert type(joined) is Node
+            await joined.aclose()
+
+    asyncio.run(main())
+
+
+def test_join_that_fails_says_why_and_blocks_no_event_loop(join, monkeypatch):
+    monkeypatch.setattr(_join, "_TIMEOUT", 0.3)
+    with pytest.raises(errors.TimeoutError, match=r"not synced.*seed"):
+        join(cluster_name())
+    with join(cluster_name(), wait=False) as unsynced:
+        assert not unsynced.is_synced
+
+    async def main():
+        other_task = asyncio.create_task(asyncio.sleep(0))
+        with pytest.raises(errors.TimeoutError):
+            async with join(cluster_name()):
+                pass
+        assert other_task.done()
+
+    asyncio.run(main())
+
+
+def test_text_converts_to_the_type_of_the_default_only_at_level_2(open_node):
+    class Mode(enum.IntEnum):
+        SLOW = 1
+        FAST = 2
+
+    for level, expected in [(1, [True, Mode.SLOW, 1.0]), (2, [False, Mode.FAST, 2.0])]:
+        node = open_node(defaults=level)
+        node.share("on", "false")
+        node.share("number", "2")
+        reads = [("on", True), ("number", Mode.SLOW), ("number", 1.0)]
+        assert [node.shared_value(*read) for read in reads] == expected
+        assert node.shared_value("number", True) is True
+
+
+def test_job_is_retried_at_level_2_unless_that_is_turned_off(open_node, caplog):
+    node = open_node(defaults=2)
+    node.log_to()
+    job = node.leader_job("retried", quorum=0)
+
+    def fail_once(_):
+        if not caplog.records:
+            raise OSError("no database")
+        job.stop()
+
+    job.run(fail_once)
+    assert any(record.exc_info for record in caplog.records)
+    with pytest.raises(ZeroDivisionError):
+        node.run_as_leader("once", lambda _: 1 / 0, quorum=0, retry=False)
+
+
+def test_leave_that_times_out_announces_the_departure_before_a_hard_exit(node):
+    code = """
+    node = Node(id="child", cluster=sys.argv[1], bind="127.0.0.1:0", seeds=sys.argv[2],
+                defaults=2, leave_timeout=60, log_level="off")
+    node.wait_synced()
+    entered = threading.Event()
+    node.on_message("work", lambda _: (entered.set(), time.sleep(60)))
+    node.send("work", 1)
+    entered.wait()
+    print(node.leave(timeout=0.1))
+    os._exit(0)
+    """
+    assert run(code, node.setting("cluster"), node.address) == "False\n"
+    assert ended_as(node) == MemberStatus.LEFT
+
+
+def ended_as(node):
+    def status():
+        child = next(it for it in node.members(departed=True) if it.id == "child")
+        return child.status in (MemberStatus.LEFT, MemberStatus.DEAD) and child.status
+
+    return until("the child has ended", status)
+
+
+JOIN = """
+import asyncio, cluster_gossip
+def join():
+    return cluster_gossip.join(sys.argv[1], id="child", bind="127.0.0.1:0", seeds=sys.argv[2])
+"""
+BLOCKING_SERVER = """
+def on_term(*_):
+    print("handler", node.service("web").endpoints())
+    sys.exit()
+signal.signal(signal.SIGTERM, on_term)
+with join() as node:
+    node.register_service("web", "a")
+    print("ready")
+    time.sleep(60)
+"""
+ASYNC_SERVER = """
+async def main():
+    stop = asyncio.Event()
+    signal.signal(signal.SIGTERM, lambda *_: stop.set())
+    async with join() as node:
+        node.register_service("web", "a")
+        print("ready")
+        await stop.wait()
+        print("handler", node.service("web").endpoints())
+asyncio.run(main())
+"""
+
+
+@posix
+@pytest.mark.parametrize("server", [BLOCKING_SERVER, ASYNC_SERVER], ids=["blocking", "asyncio"])
+def test_server_gets_sigterm_after_its_endpoint_is_withdrawn(node, server):
+    child = program(JOIN + server, node.setting("cluster"), node.address)
+    assert child.stdout.readline() == "ready\n"
+    until("the endpoint is published", node.service("web").endpoints)
+    child.terminate()
+    assert ending(child) == (0, "handler []\n", "")
+    assert ended_as(node) == MemberStatus.LEFT
+
+
+@posix
+@pytest.mark.slow
+def test_sigterm_without_a_handler_waits_for_the_running_slot(node):
+    code = """
+def report(run):
+    print("ready")
+    print("cancelled" if run.wait_end(2) else "finished")
+join().schedule("report", "1s", report)
+time.sleep(60)
+"""
+    child = program(JOIN + code, node.setting("cluster"), node.address)
+    assert child.stdout.readline() == "ready\n"
+    child.terminate()
+    assert ending(child) == (-signal.SIGTERM, "finished\n", "")
+    assert ended_as(node) == MemberStatus.LEFT
+    assert node.shared_value("schedule:report")["succeeded_ms"]
