@@ -18,7 +18,7 @@ use clap::{CommandFactory, FromArgMatches};
 
 use commands::{
     Cli, Command, agent, backup, change, check, journals, lead, leader, look, man, members,
-    messages, owners, serve, share, top,
+    messages, owners, serve, services, share, top,
 };
 use failure::{Failure, Outcome};
 use output::{Output, stderr};
@@ -59,6 +59,8 @@ fn run(Cli { options, command }: &Cli) -> Outcome {
     }
     match command {
         Command::Members(filter) => members::members(options, &mut out, filter),
+        Command::Services { name } => services::services(options, &mut out, name.as_deref()),
+        Command::Schedules { name } => services::schedules(options, &mut out, name.as_deref()),
         Command::Get(args) => look::get(options, &mut out, args),
         Command::Watch { selection, count } => look::watch(options, &mut out, selection, *count),
         Command::Owners(question) => owners::owners(options, &mut out, question),

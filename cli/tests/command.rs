@@ -15,6 +15,8 @@ mod handlers;
 mod lead;
 #[path = "command/leaders.rs"]
 mod leaders;
+#[path = "command/levels.rs"]
+mod levels;
 #[path = "command/looks.rs"]
 mod looks;
 #[path = "command/messages.rs"]
@@ -25,6 +27,8 @@ mod monitoring;
 mod owners;
 #[path = "command/scripts.rs"]
 mod scripts;
+#[path = "command/services.rs"]
+mod services;
 #[path = "command/shared.rs"]
 mod shared;
 #[cfg(unix)]

@@ -1,9 +1,13 @@
-# Alert rules for Prometheus. docs/metrics.md explains each one.
+# Alert rules for Prometheus 2.42 or later. docs/metrics.md explains each one, and alertmanager.yml
+# turns the alerts of one cause into one page.
+#
+# Each scrape of a port that workers share reaches only one of them. So the rules drop the label
+# `worker`, because `for` would otherwise start over whenever another worker answers.
 groups:
   - name: cluster-gossip
     rules:
       - alert: GossipNodeCutOff
-        expr: cluster_gossip_partitioned == 1 or cluster_gossip_isolated == 1
+        expr: max without (worker) (cluster_gossip_partitioned == 1 or cluster_gossip_isolated == 1)
         for: 30s
         labels: { severity: critical }
         annotations:
@@ -17,7 +21,7 @@ groups:
         annotations:
           summary: "members of {{ $labels.job }} report different member counts"
       - alert: GossipNodeNotJoined
-        expr: cluster_gossip_state{state=~"starting|failed"} == 1
+        expr: max without (worker) (cluster_gossip_state{state=~"starting|failed"}) == 1
         for: 2m
         labels: { severity: critical }
         annotations:
@@ -35,56 +39,61 @@ groups:
         annotations:
           summary: "a member of {{ $labels.job }} is banned: its entries are hidden"
       - alert: GossipNoLeader
-        expr: cluster_gossip_elections_without_leader > 0
+        expr: max without (worker) (cluster_gossip_elections_without_leader) > 0
         for: 2m
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.instance }} campaigns in an election that has no leader"
       - alert: GossipJobFailing
-        expr: increase(cluster_gossip_job_failures_total[10m]) > 0
+        expr: sum without (worker) (increase(cluster_gossip_job_failures_total[10m])) > 0
         labels: { severity: warning }
         annotations:
           summary: "a leader job has failed on {{ $labels.instance }}"
+      # This can affect a single worker, so its last sample counts while its host is scraped.
       - alert: GossipJobEnded
-        expr: cluster_gossip_jobs_ended > 0
+        expr: >-
+          max without (worker) (last_over_time(cluster_gossip_jobs_ended[5m])) > 0
+          and ignoring (worker) cluster_gossip_jobs_ended
         for: 2m
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.instance }} no longer runs a leader job, because it has failed"
       - alert: GossipSharedValueRejected
-        expr: cluster_gossip_shared_values_rejected > 0
+        expr: max without (worker) (cluster_gossip_shared_values_rejected) > 0
         for: 1m
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} ignores a shared value that it cannot use"
       - alert: GossipPathBlocked
-        expr: cluster_gossip_path_faults > 0
+        expr: >-
+          max without (worker) (last_over_time(cluster_gossip_path_faults[5m])) > 0
+          and ignoring (worker) cluster_gossip_path_faults
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} cannot reach a live member directly over UDP or TCP"
       - alert: GossipNotSealed
-        expr: cluster_gossip_keys_unenforced == 1
+        expr: max without (worker) (cluster_gossip_keys_unenforced) == 1
         for: 15m
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} has keys but accepts plaintext: anyone can join"
       - alert: GossipMembersFlap
-        expr: increase(cluster_gossip_refutations_total[10m]) > 5
+        expr: max without (worker) (increase(cluster_gossip_refutations_total[10m])) > 5
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} is repeatedly suspected although it is running"
       - alert: GossipTimersLate
         expr: >-
           histogram_quantile(0.9,
-          sum by (instance, le) (rate(cluster_gossip_timer_lateness_seconds_bucket[5m]))) > 0.1
+          sum by (job, instance, le) (rate(cluster_gossip_timer_lateness_seconds_bucket[5m]))) > 0.1
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} is overloaded: its timers fire late"
       - alert: GossipPacketsRefused
         expr: >-
-          sum by (instance, reason)
+          sum by (job, instance, reason)
           (rate(cluster_gossip_dropped_total{reason=~"cluster|version|key|plain|forged|sealed"}[5m]))
           > 0.1
         for: 5m
@@ -92,24 +101,27 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} is dropping packets ({{ $labels.reason }})"
       - alert: GossipConfigRejected
-        expr: cluster_gossip_config_rejected_keys > 0
+        expr: max without (worker) (cluster_gossip_config_rejected_keys) > 0
         for: 1m
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} rejects a shared value: its log names the key"
       - alert: GossipEntriesRefused
-        expr: increase(cluster_gossip_entries_total{result="refused"}[10m]) > 0
+        expr: >-
+          sum without (worker) (increase(cluster_gossip_entries_total{result="refused"}[10m])) > 0
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} has reached a limit and is rejecting entries"
       - alert: GossipMessagesDropped
-        expr: rate(cluster_gossip_direct_messages_total{result="dropped"}[2m]) > 0
+        expr: >-
+          sum without (worker)
+          (rate(cluster_gossip_direct_messages_total{result="dropped"}[2m])) > 0
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} is dropping direct messages"
       - alert: GossipSharedFileFailing
-        expr: cluster_gossip_shared_file_failing == 1
+        expr: max without (worker) (cluster_gossip_shared_file_failing) == 1
         for: 1m
         labels: { severity: critical }
         annotations:
@@ -123,13 +135,70 @@ groups:
         annotations:
           summary: "most of the {{ $value }} shared values of {{ $labels.job }} are gone"
 
+  # These rules work with the metrics of the members, of `cluster-gossip serve`, or of both, and
+  # fire once per cluster, service or schedule. A cause keeps firing until its symptoms have ended.
+  - name: cluster-gossip-services
+    rules:
+      - alert: GossipPartition
+        expr: >-
+          max by (job) (cluster_gossip_partitioned == 1 or cluster_gossip_isolated == 1
+          or cluster_gossip_finding{kind=~"partition|split"})
+        for: 30s
+        keep_firing_for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "members of {{ $labels.job }} cannot reach each other: partition or outage"
+      # Failing checks count at once. A service that is only restarting gets another minute.
+      - alert: GossipServiceDown
+        expr: >-
+          max by (job, service_name) (cluster_gossip_service_endpoints{state="healthy"}) == 0
+          and on (job, service_name) (
+            cluster_gossip_service_endpoints{state=~"failing|unresponsive"} > 0
+            or max by (job, service_name)
+              (max_over_time(cluster_gossip_service_endpoints{state="healthy"}[1m])) == 0
+            and on (job, service_name) cluster_gossip_service_endpoints offset 1m
+          )
+        for: 15s
+        keep_firing_for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "the service {{ $labels.service_name }} has no healthy endpoint"
+          description: "Check its dependencies. `cluster-gossip services` shows the reasons."
+      - alert: GossipEndpointUnhealthy
+        expr: >-
+          max by (job, service_name)
+          (cluster_gossip_service_endpoints{state=~"failing|unresponsive"}) > 0
+          and on (job, service_name) cluster_gossip_service_endpoints{state="healthy"} > 0
+        for: 30s
+        labels: { severity: warning }
+        annotations:
+          summary: "an application of the service {{ $labels.service_name }} hangs or is failing"
+          description: "`cluster-gossip services` names the member and the reason."
+      - alert: GossipScheduleFailing
+        expr: max by (job, schedule) (cluster_gossip_schedule_failing) == 1
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "the schedule {{ $labels.schedule }} is failing"
+          description: "`cluster-gossip schedules` shows the error."
+      - alert: GossipScheduleOverdue
+        expr: >-
+          max by (job, schedule) (cluster_gossip_schedule_overdue) == 1
+          unless on (job, schedule) cluster_gossip_schedule_failing == 1
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "the schedule {{ $labels.schedule }} is overdue"
+          description: "`cluster-gossip check` shows the cause."
+
   # These rules need the metrics of `cluster-gossip serve`. The first two wait on the number of
-  # findings instead of using `for`, which would start over whenever the culprit changes.
+  # findings instead of using `for`, which would start over whenever the culprit changes. They
+  # skip the findings that have an alert above.
   - name: cluster-gossip-findings
     rules:
       - alert: GossipProblem
         expr: >-
-          cluster_gossip_finding{level="problem"}
+          cluster_gossip_finding{level="problem",kind!~"endpoint_.*|service_down|schedule_.*"}
           and on (job, instance, level) min_over_time(cluster_gossip_findings[2m]) > 0
           and on (job, instance, level) cluster_gossip_findings offset 2m
         labels: { severity: critical }

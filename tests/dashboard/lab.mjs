@@ -13,7 +13,7 @@ import { Node } from "../../bindings/node/lib/index.js";
 
 export const TIMEOUT = 120_000;
 export const inRepository = (path) => fileURLToPath(new URL(`../../${path}`, import.meta.url));
-export const CLI = inRepository("target/release/cluster-gossip");
+export const CLI = process.env.DASHBOARD_CLI ?? inRepository("target/release/cluster-gossip");
 
 export const PODS = [
   "checkout-api-7d9f8b6c54-x2k4q",

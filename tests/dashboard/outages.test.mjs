@@ -88,6 +88,18 @@ describe("outages", { concurrency: 4 }, () => {
     cut([a, b, c], []);
   });
 
+  drill("partition that outlasts the grace", async (lab, [a, b, c]) => {
+    await lab.open();
+    cut([c], [a, b]);
+    cut([a, b], [c]);
+    await lab.shows(".finding", "Network partition");
+    await lab.shows(".finding", "Split brain");
+    const cleared = async () => (await fetch(`${lab.url}/ui/events?q=cleared+reach`)).json();
+    assert.deepEqual((await cleared()).rows, []);
+    cut([a, b, c], []);
+    await until("the repair is logged", async () => (await cleared()).matching > 0);
+  });
+
   drill("registry", async (lab, [a, b, c]) => {
     const path = `${temporaryDirectory()}/registry`;
     const list = (...addresses) => {

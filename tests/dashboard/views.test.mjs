@@ -8,6 +8,8 @@ import { Lab, PODS, campaign, launch, shop } from "./lab.mjs";
 
 const VIEWS = [
   "members",
+  "services",
+  "schedules",
   "shared",
   "changes",
   "entries",
@@ -20,6 +22,8 @@ const VIEWS = [
 const lab = new Lab(await launch());
 after(() => lab.close().finally(() => lab.browser.close()));
 const [a, b] = await shop(lab);
+a.registerService("checkout", "http://:8080", { probe: false });
+a.schedule("invoices", "0 3 * * *", () => {});
 const page = await lab.open();
 const firstLink = "tbody tr:first-child td:first-child a";
 
@@ -37,6 +41,9 @@ test("values show their type, age and TTL", async () => {
   await lab.go("entries");
   for (const text of ["9007199254740993int", "NaNdouble", "00 ffbytes"])
     await lab.shows("tr", text);
+  await lab.go("changes");
+  await lab.shows("tr", "new-checkout", "truebool");
+  await lab.shows("tr", "legacy-cart", '"true"text');
   await lab.go("shared");
   await lab.shows("tr", "new-checkout", "truebool");
   await lab.shows("tr", "legacy-cart", '"true"text');

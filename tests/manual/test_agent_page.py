@@ -121,6 +121,9 @@ def test_blocks_of_the_page_work(host: Host) -> None:
 
     blocks = blocks_of("docs/backup.md") | blocks_of("docs/reference/cli.md")
     assert host.run(blocks["backup"]).endswith(" 2 unchanged\n")
+    host.run("mkdir backups && touch -d '20 days ago' backups/shop.json.20300131T120000.000Z")
+    host.run(blocks["scheduled"])
+    assert len(list((host.folder / "backups").iterdir())) == 2
     (host.folder / "example.json").write_text(blocks["file"])
     restored = host.run("cluster-gossip -a 127.0.0.1 restore example.json --resume-ttl")
     assert "3 created, 0 updated" in restored

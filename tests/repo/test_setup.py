@@ -48,7 +48,7 @@ def test_every_group_names_existing_tools():
         ("protocol", []),
         ("python", ["pytest", "binutils"]),
         ("node", ["nodejs", "npm-packages"]),
-        ("monitoring", ["pytest", "promtool"]),
+        ("monitoring", ["pytest", "promtool", "alertmanager", "namespaces"]),
     ],
 )
 def test_suite_needs_only_its_own_tools(suite, tools):

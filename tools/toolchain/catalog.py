@@ -31,6 +31,11 @@ PROMTOOL = """command -v apt-get || { echo "put promtool (https://prometheus.io)
     [ "$EUID" != 0 ] || apt-get -o DPkg::Lock::Timeout=600 update || true
     apt-get download promtool || apt-get download prometheus
     dpkg-deb --extract ./*.deb package && mv package/usr/bin/promtool bin && rm -r package ./*.deb"""
+ALERTMANAGER = """command -v apt-get || { echo "put alertmanager into the PATH"; exit 1; }
+    mkdir -p build/alertmanager && cd build/alertmanager
+    [ "$EUID" != 0 ] || apt-get -o DPkg::Lock::Timeout=600 update || true
+    apt-get download prometheus-alertmanager && dpkg-deb --extract ./*.deb package
+    mv package/usr/bin package/usr/share . && rm -r package ./*.deb"""
 # The packages of venv-native are pure Python, so the Windows interpreter can import them too.
 WINDOWS_PYTEST = """mkdir build/windows-pytest && cd build/windows-tools/Lib/site-packages &&
     echo ../../../venv-native/lib/*/site-packages >tests.pth"""
@@ -116,6 +121,7 @@ TOOLS: dict[str, Tool] = {
     "playwright": Npm("tests/dashboard"),
     "pm2": Npm("tools/setup/pm2"),
     "promtool": SystemOr("promtool --version", Script("prometheus", PROMTOOL)),
+    "alertmanager": SystemOr("alertmanager --version", Script("alertmanager", ALERTMANAGER)),
     "redis": Conda("redis", "redis-server 8.8.*"),
     # Other platforms
     "native-pytest": Venv("venv-native", "tests/platforms/requirements.txt"),

@@ -28,10 +28,11 @@ pub fn check(options: &Options, out: &mut Output) -> Outcome {
     }
     let probes = Probes::run(&Visitor::new(&options.access, &node)?, &node, &seeds, &[])?;
     let accused = node.accusations()?;
-    let (findings, mut warnings): (Vec<_>, Vec<_>) =
-        diagnosis::diagnose(&node, &accused, &probes, &leaders)?
-            .into_iter()
-            .partition(|finding| finding.severity == Severity::Problem);
+    let schedules = candidates::or_empty(node.schedules())?;
+    let all = diagnosis::diagnose(&node, &accused, &probes, &leaders, &schedules)?;
+    let [findings, mut warnings, notices] =
+        [Severity::Problem, Severity::Warning, Severity::Notice]
+            .map(|level| Vec::from_iter(all.iter().filter(|it| it.severity == level).cloned()));
     let members = node.members()?;
     let mut registry = Registry::default();
     registry.update(&node, &members, &accused)?;
@@ -52,8 +53,10 @@ pub fn check(options: &Options, out: &mut Output) -> Outcome {
         if !keys.is_empty() {
             all["shared"] = json!(keys);
         }
-        if !warnings.is_empty() {
-            all["warnings"] = warnings.iter().map(row).collect();
+        for (key, list) in [("warnings", &warnings), ("notices", &notices)] {
+            if !list.is_empty() {
+                all[key] = list.iter().map(row).collect();
+            }
         }
         out.json(&all)?;
     } else {
@@ -63,11 +66,10 @@ pub fn check(options: &Options, out: &mut Output) -> Outcome {
         if !keys.is_empty() {
             out.line(&format!("shared values: {}", escape(&first_of(&keys))))?;
         }
-        for Finding { kind, text, remedy, .. } in &findings {
-            out.line(&format!("{kind}: {}\n    {}", escape(text), escape(remedy)))?;
-        }
-        for Finding { kind, text, remedy, .. } in &warnings {
-            out.line(&format!("warning: {kind}: {}\n    {}", escape(text), escape(remedy)))?;
+        for (level, list) in [("", &findings), ("warning: ", &warnings), ("notice: ", &notices)] {
+            for Finding { kind, text, remedy, .. } in list {
+                out.line(&format!("{level}{kind}: {}\n    {}", escape(text), escape(remedy)))?;
+            }
         }
         out.line(&format!("members alive: {alive}, problems: {}", findings.len()))?;
     }

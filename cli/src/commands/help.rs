@@ -10,7 +10,16 @@ struct Group {
 const GROUPS: [Group; 8] = [
     Group {
         heading: "Inspect the cluster",
-        commands: &["check", "members", "top", "serve", "describe", "metrics"],
+        commands: &[
+            "check",
+            "members",
+            "services",
+            "schedules",
+            "top",
+            "serve",
+            "describe",
+            "metrics",
+        ],
     },
     Group { heading: "Read values", commands: &["get", "watch", "owners", "snapshot"] },
     Group {

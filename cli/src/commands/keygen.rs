@@ -17,7 +17,7 @@ pub fn run(options: &Options, out: &mut Output, from_secret: bool) -> Outcome {
 fn derived_key(access: &Access) -> Outcome<String> {
     let mut config = sources::read_leniently(access, &IDENTITY)?;
     sources::apply_options(&mut config, access)?;
-    let text = "--from-secret needs a secret: set CLUSTER_GOSSIP_SECRET, or pass the service's \
-                --config or --load";
-    config.derived_key().ok_or_else(|| Failure::Usage(text.into()))
+    let text = "--from-secret needs a secret: set CLUSTER_GOSSIP_SECRET or secret_file, or pass \
+                the service's --config or --load";
+    config.with_secret_from_file()?.derived_key().ok_or_else(|| Failure::Usage(text.into()))
 }

@@ -243,7 +243,8 @@ pub fn describe(options: &Options, out: &mut Output) -> Outcome {
 
 /// Prints the metrics.
 pub fn metrics(options: &Options, out: &mut Output) -> Outcome {
-    let metrics = observer(&options.access)?.metrics()?;
+    let node = observer(&options.access)?;
+    let metrics = node.metrics()?.with_services(node.services()?);
     if !out.is_json() {
         return out.line(&escape_metrics(&metrics.to_string()));
     }

@@ -21,6 +21,7 @@ pub mod messages;
 pub mod owners;
 pub mod retire;
 pub mod serve;
+pub mod services;
 pub mod settings;
 pub mod share;
 pub mod top;
@@ -74,12 +75,22 @@ pub struct Cli {
 pub enum Command {
     /// Diagnose problems in the cluster and suggest fixes.
     ///
-    /// Reports crashed, stalled, partitioned and banned members, and elections that can have two
-    /// leaders or none. Also lists leaders and shared values. If you pass several addresses, checks
-    /// that they belong to the same cluster.
+    /// Reports crashed, stalled, partitioned and banned members, elections that can have two
+    /// leaders or none, unhealthy services, and failing jobs. Also lists leaders and shared values.
+    /// If you pass several addresses, checks that they belong to the same cluster.
     Check,
     /// List members, sorted by name.
     Members(MemberFilter),
+    /// List the endpoints of services, and why any is withdrawn.
+    Services {
+        /// List only this service.
+        name: Option<String>,
+    },
+    /// List schedules, with their next run, last success and last failure.
+    Schedules {
+        /// List only this schedule.
+        name: Option<String>,
+    },
     /// Print entries or shared values.
     Get(Get),
     /// Print entries, then stream entry changes and membership events.
@@ -140,7 +151,8 @@ pub enum Command {
     /// Write the shared values of a backup to the cluster.
     ///
     /// The whole file is validated first, so a bad file changes nothing. Values in the backup
-    /// replace newer values. Other keys are kept unless you pass --prune.
+    /// replace newer values. Other keys are kept unless you pass --prune. The records of
+    /// schedules are never changed.
     Restore(Restore),
     /// Append a message to a journal, which every member retains.
     ///

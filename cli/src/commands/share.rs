@@ -3,16 +3,19 @@
 use std::time::Duration;
 
 use clap::Args;
-use cluster_gossip::{ErrorKind, Node, SetOptions};
+use cluster_gossip::{Entry, ErrorKind, Node, SetOptions, Value};
 use serde_json::json;
 
 use crate::commands::common::input::Input;
+use crate::commands::common::undo;
 use crate::failure::{Failure, Outcome};
 use crate::options::{Access, Options, positive_duration};
-use crate::output::Output;
 use crate::output::text::escape;
+use crate::output::{Output, note, type_word};
 use crate::session::access::{saving_member, transient_member, witness};
+use crate::session::guest;
 use crate::session::handoff::{Handoff, confirm};
+use crate::session::sources::has_level_2;
 
 /// The options of `share`.
 #[derive(Args, Debug)]
@@ -55,21 +58,59 @@ impl Saving {
 
 /// Writes a shared value.
 pub fn share(options: &Options, out: &mut Output, new: &NewValue) -> Outcome {
-    let value = new.input.read()?;
+    let access = &options.access;
+    // Invalid settings are reported when the command connects.
+    let keeps_type = !new.input.has_type()
+        && !new.default
+        && guest::read(access).is_ok_and(|guest| has_level_2(&guest.config));
+    // Invalid input fails before the command connects, unless its type depends on the cluster.
+    let value = (!keeps_type).then(|| new.input.read()).transpose()?;
+    let witness = witness(access)?;
+    let previous = witness.get_shared(&new.key).ok().flatten();
+    let value = match (value, previous.as_ref().and_then(Entry::value)) {
+        (Some(value), _) => value,
+        (None, None | Some(Value::Text(_))) => new.input.read()?,
+        (None, Some(current)) => new.input.read_like(&current)?,
+    };
+    let warning = previous.and_then(|previous| warning(access, new, &previous, &value));
     let how = new.time.map_or_else(SetOptions::new, |time| SetOptions::new().ttl(time));
     let is_written =
-        publish(options, &new.key, (new.time, new.saving), |node| match new.default {
+        publish(access, &witness, &new.key, (new.time, new.saving), |node| match new.default {
             true => node.share_default(&new.key, value),
             false => node.share_with(&new.key, value, how).map(Some),
         })?;
+    if let Some(warning) = warning.filter(|_| is_written) {
+        note(&warning);
+    }
     let outcome = if is_written { "is shared" } else { "has a value or was deleted; unchanged" };
     let text = format!("{} {outcome}", escape(&new.key));
     out.result(&text, &json!({ "key": new.key, "shared": is_written }))
 }
 
+/// The warning about a write that loses more of `previous` than the user probably intends.
+fn warning(access: &Access, new: &NewValue, previous: &Entry, value: &Value) -> Option<String> {
+    let (key, old) = (escape(&new.key), previous.value()?);
+    let mut text = String::new();
+    if !new.input.has_type() && type_word(&old) != type_word(value) {
+        text += &format!(
+            "warning: {key} had the type {} and is now text, so its readers may use their \
+             defaults instead. Pass --type to keep the type.\n",
+            type_word(&old)
+        );
+    }
+    // Renewing a temporary value loses nothing.
+    if new.time.is_some_and(|time| previous.ttl().is_none_or(|left| left > time)) {
+        text += &format!(
+            "warning: the previous value of {key} does not return when the new value expires.\n"
+        );
+    }
+    (!text.is_empty()).then(|| text + &undo::advice(access, previous, &old))
+}
+
 /// Deletes a shared value.
 pub fn unshare(options: &Options, out: &mut Output, key: &str, saving: Saving) -> Outcome {
-    publish(options, key, (None, saving), |node| node.unshare(key).map(Some))?;
+    let access = &options.access;
+    publish(access, &witness(access)?, key, (None, saving), |node| node.unshare(key).map(Some))?;
     let text = format!("{} is no longer shared", escape(key));
     out.result(&text, &json!({ "key": key, "shared": false }))
 }
@@ -77,14 +118,14 @@ pub fn unshare(options: &Options, out: &mut Output, key: &str, saving: Saving) -
 /// Makes a change as a member, and leaves when the others will keep it. Returns whether
 /// `write` has changed something.
 fn publish(
-    options: &Options,
+    access: &Access,
+    witness: &Node,
     key: &str,
     (ttl, saving): (Option<Duration>, Saving),
     write: impl FnOnce(&Node) -> cluster_gossip::Result<Option<u64>>,
 ) -> Outcome<bool> {
-    let (witness, timeout) = (witness(&options.access)?, options.access.timeout);
-    let node = saving.join(&options.access)?;
-    let mut handoff = Handoff::new(&witness, &node);
+    let (node, timeout) = (saving.join(access)?, access.timeout);
+    let mut handoff = Handoff::new(witness, &node);
     let outcome = match handoff.track(key, ttl, || write(&node)) {
         Ok(Some(seq)) => confirm(&node, seq, timeout).map(|()| true),
         Ok(None) => Ok(false),

@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use cluster_gossip::{Election, ErrorKind, LeaderOptions, Member, Node};
+use cluster_gossip::{Election, ErrorKind, JobFailure, LeaderOptions, Member, Node};
 
 use super::finding::{Finding, NAMES_MAX, names};
 use crate::failure::Outcome;
@@ -14,6 +14,9 @@ const VOTING_TIME: Duration = Duration::from_secs(1);
 
 /// Interval at which an election in progress is read again.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
+
+/// A job that has failed more recently may still be backing off, which takes up to 30 s.
+const BACKOFF_TIME: Duration = Duration::from_secs(35);
 
 /// Reads the elections. Waits up to `timeout` for those in progress, so that a normal failover is
 /// not reported as a problem.
@@ -54,16 +57,30 @@ fn uptime(election: &Election) -> Duration {
 }
 
 /// The problem of an election, if it has one. `why` is a candidate's reason for not leading.
-pub fn examine(election: &Election, why: Option<String>) -> Option<Finding> {
-    misconfiguration(election).or_else(|| missing_leader(election, why))
+pub fn examine(
+    election: &Election,
+    why: Option<String>,
+    failures: &[JobFailure],
+) -> Option<Finding> {
+    let has_failed = failures.iter().any(|it| it.name == election.name && it.age < BACKOFF_TIME);
+    misconfiguration(election).or_else(|| missing_leader(election, why, has_failed))
 }
 
-fn missing_leader(election: &Election, why: Option<String>) -> Option<Finding> {
+fn missing_leader(election: &Election, why: Option<String>, has_failed: bool) -> Option<Finding> {
     if election.leader.is_some() || uptime(election) < election_time(election) {
         return None;
     }
     let (name, count, rules) = (&election.name, election.candidates.len(), rules_text(election));
+    let says = |text: &str| why.as_ref().is_some_and(|why| why.contains(text));
     let remedy = match common_options(election)?.is_auto_quorum() {
+        _ if has_failed || says("its job has failed") => {
+            "Its job has failed, and the candidates are waiting to retry it. Fix the cause of that \
+             failure."
+        }
+        _ if says("its application is not ready") => {
+            "The application hangs, or the work of its last term has not returned. Take a stack \
+             dump, and restart it."
+        }
         true => {
             "A majority of the voters must respond. Repair the network to the silent voters, or \
              `retire` them if they are gone for good."

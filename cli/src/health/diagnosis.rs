@@ -1,11 +1,13 @@
 //! Derives the findings from an observer's state. `check`, `top` and the dashboard all use this.
 
-use cluster_gossip::{Accusation, Ban, Cause, Election, Member, MemberStatus, Node, SealMode};
+use cluster_gossip::{
+    Accusation, Ban, Cause, Election, Member, MemberStatus, Node, ScheduleStatus, SealMode,
+};
 
 use super::finding::{Finding, names};
 use super::probes::Probes;
 use super::warnings::{self, Published};
-use super::{candidates, paths};
+use super::{candidates, endpoints, jobs, paths};
 use crate::failure::Outcome;
 use crate::output::ban_text;
 use crate::output::directory::Directory;
@@ -19,9 +21,11 @@ pub fn diagnose(
     accusations: &[Accusation],
     probes: &Probes,
     elections: &[Election],
+    schedules: &[ScheduleStatus],
 ) -> Outcome<Vec<Finding>> {
     let (members, directory) = (node.members()?, Directory::read(node)?);
-    let published = Published::read(node)?;
+    let (mut published, failures) = (Published::read(node)?, node.job_failures()?);
+    published.forget_job_failures(&failures);
     let accused = |each: &Accusation| {
         of_accusation(each, probes.sides.get(&each.member).map(Vec::as_slice), &members)
     };
@@ -31,8 +35,14 @@ pub fn diagnose(
     findings.extend(paths::examine(node, &members, &probes.without_tcp)?);
     findings.extend(of_sealing(&members));
     findings.extend(elections.iter().filter_map(|election| {
-        candidates::examine(election, published.explain_vacancy(&directory, &election.name))
+        let why = published.explain_vacancy(&directory, &election.name);
+        // A partition cancels the leader's work, which often fails as a result.
+        let failures = if accusations.is_empty() { &failures[..] } else { &[] };
+        candidates::examine(election, why, failures)
     }));
+    findings.extend(endpoints::examine(&directory, &node.services()?));
+    findings.extend(schedules.iter().filter_map(jobs::of_schedule));
+    findings.extend(jobs::of_failures(&directory, &failures));
     findings.extend(warnings::unsynced(&members));
     findings.extend(published.findings(&directory, &members));
     Ok(findings)

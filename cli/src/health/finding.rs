@@ -33,7 +33,7 @@ pub struct Finding {
     pub kind: &'static str,
     /// The kind as a heading.
     pub title: &'static str,
-    /// Member id, address of a seed, or name of an election.
+    /// Member id, address of a seed, or name of an election, a service or a schedule.
     pub subject: String,
     pub text: String,
     pub remedy: String,
@@ -42,6 +42,15 @@ pub struct Finding {
     /// The member names on each side of a partition, the smaller side first.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub sides: Vec<Vec<String>>,
+    /// The registered service that is affected.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub service: Option<String>,
+    /// The schedule that is affected.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub schedule: Option<String>,
+    /// The election that is affected, if the subject is a member.
+    #[serde(skip)]
+    pub election: Option<String>,
     /// Whether the subject is a dead member that its service no longer lacks.
     #[serde(skip)]
     pub is_replaced: bool,
@@ -65,6 +74,9 @@ impl Finding {
             remedy: remedy.into(),
             culprit: subject.to_owned(),
             sides: Vec::new(),
+            service: None,
+            schedule: None,
+            election: None,
             is_replaced: false,
         }
     }
@@ -97,10 +109,16 @@ impl Finding {
         )
     }
 
+    /// The election whose page shows this finding.
+    pub fn election_name(&self) -> Option<&String> {
+        self.election.as_ref().or(self.is_about_election().then_some(&self.subject))
+    }
+
     pub fn is_about_member(&self) -> bool {
         !(self.is_about_election()
             || self.subject.is_empty()
-            || matches!(self.kind, "seed" | "split" | "missing"))
+            || self.schedule.is_some()
+            || matches!(self.kind, "seed" | "split" | "missing" | "service_down"))
     }
 }
 

@@ -9,6 +9,7 @@ use std::time::Instant;
 use cluster_gossip::{Entry, Member};
 
 use super::finding::{Finding, Severity, first_of};
+use crate::output::schedules::is_record;
 use crate::output::{age, count_of, time};
 
 struct Known {
@@ -43,6 +44,8 @@ impl LostValues {
         }
         let read_at = Instant::now();
         let values = versions.into_iter().filter(|v| !v.bytes().is_empty() || v.value().is_some());
+        // `restore` does not bring a schedule's record back.
+        let values = values.filter(|v| !v.value().is_some_and(|value| is_record(v.key(), &value)));
         self.current = values.map(|value| Known { value, read_at }).collect();
     }
 

@@ -8,7 +8,9 @@ use std::sync::Arc;
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
-use cluster_gossip::{Accusation, Cause, Config, Election, Member, MemberStatus, Node, NodeState};
+use cluster_gossip::{
+    Accusation, Cause, Config, Election, Member, MemberStatus, Node, NodeState, ScheduleStatus,
+};
 
 use super::abandoned::Abandoned;
 use super::candidates::election_time;
@@ -69,6 +71,7 @@ pub struct Monitor {
     probed_symptoms: Symptoms,
     vacant_since: BTreeMap<String, Instant>,
     elections: Vec<Election>,
+    schedules: Vec<ScheduleStatus>,
     abandoned: Abandoned,
     history: History,
     replacements: Replacements,
@@ -95,6 +98,7 @@ impl Monitor {
             probed_symptoms: Symptoms::default(),
             vacant_since: BTreeMap::new(),
             elections: Vec::new(),
+            schedules: Vec::new(),
             abandoned: Abandoned::default(),
             history: History::new(),
             replacements: Replacements::default(),
@@ -136,9 +140,12 @@ impl Monitor {
     }
 
     fn examine(&mut self, accused: &[Accusation]) -> Outcome<Vec<Finding>> {
-        // This fails for a moment whenever the observer changes its server.
+        // These fail for a moment whenever the observer changes its server.
         if let Ok(elections) = self.node.elections() {
             self.elections = elections;
+        }
+        if let Ok(schedules) = self.node.schedules() {
+            self.schedules = schedules;
         }
         let grace =
             Config::parse_duration(&self.node.setting("departed_grace")?).unwrap_or_default();
@@ -154,7 +161,8 @@ impl Monitor {
         dead.retain(|each| each.status == MemberStatus::Dead);
         self.registry.update(&self.node, &members, &dead)?;
 
-        let mut findings = diagnose(&self.node, accused, &self.probes, &self.elections)?;
+        let mut findings =
+            diagnose(&self.node, accused, &self.probes, &self.elections, &self.schedules)?;
         for finding in &mut findings {
             let death = dead.iter().find(|death| death.member == finding.subject);
             match (finding.kind, death) {
@@ -182,7 +190,9 @@ impl Monitor {
         findings.extend(self.lost_values.finding());
         findings.extend(self.registry.findings(&dead));
         findings.extend(self.registry.suggestion(&self.node)?);
-        findings.extend(self.abandoned.findings(grace));
+        // A schedule that nobody registers has its own status, and may have been removed.
+        let is_job = |found: &Finding| self.schedules.iter().all(|it| it.name != found.subject);
+        findings.extend(self.abandoned.findings(grace).filter(is_job));
         findings.extend(self.restarts.update(&members));
         findings.extend(Published::read(&self.node)?.plaintext(&directory));
         findings.extend(self.incomplete_view()?);

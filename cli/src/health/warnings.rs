@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use cluster_gossip::{Entry, Member, MemberStatus, Node, Value};
+use cluster_gossip::{Entry, JobFailure, Member, MemberStatus, Node, Value};
 
 use super::finding::{Finding, Severity, first_of, label};
 use crate::failure::Outcome;
@@ -89,6 +89,14 @@ impl Published {
             }
         }
         Ok(Published(by_cause))
+    }
+
+    /// Drops the `job_failed` warnings of the members that also publish their last failures, which
+    /// stay visible for longer.
+    pub(super) fn forget_job_failures(&mut self, failures: &[JobFailure]) {
+        if let Some(warnings) = self.0.get_mut("job_failed") {
+            warnings.retain(|(_, entry)| failures.iter().all(|it| it.member != entry.member()));
+        }
     }
 
     fn of(&self, cause: &str) -> impl Iterator<Item = &(String, Entry)> {

@@ -6,6 +6,8 @@ pub mod directory;
 pub mod elections;
 pub mod events;
 pub mod progress;
+pub mod schedules;
+pub mod services;
 pub mod stderr;
 #[cfg(unix)]
 pub mod terminal;

@@ -9,7 +9,7 @@ use cluster_gossip::{Config, ErrorKind, Member, Node};
 
 use crate::failure::{Failure, Outcome};
 use crate::options::Access;
-use crate::session::sources::{self, has_keys, is_option};
+use crate::session::sources::{self, has_keys, has_level_2, is_option};
 
 /// The settings that make a service what it is, besides the port of `bind`.
 pub const IDENTITY: [&str; 8] =
@@ -41,14 +41,18 @@ pub struct Guest {
 pub fn read(access: &Access) -> Outcome<Guest> {
     let (mut spare, mut unused_bind) = (None, None);
     let mut config = sources::read_leniently(access, &IDENTITY)?;
-    let bind = config.get("bind")?;
-    config.set("bind", &with_any_port(&bind))?;
+    let mut service = config.clone();
+    sources::apply_options(&mut service, access)?;
+    // The level's port range says where the workers are, but not where a guest should listen.
+    let is_implied = has_level_2(&service) && !service.is_given("bind");
+    let bind = if is_implied { &service } else { &config }.get("bind")?;
+    config.set("bind", &if is_implied { String::new() } else { with_any_port(&bind) })?;
     sources::apply_options(&mut config, access)?;
     adopt_registry(&mut config, access, split_ports(&bind).1)?;
     if let (host, Some(ports)) = split_ports(&bind)
         && ports != "0"
     {
-        unused_bind = (!is_option(access, "bind")).then(|| bind.clone());
+        unused_bind = (!is_implied && !is_option(access, "bind")).then(|| bind.clone());
         let seeds = config.get("seeds")?;
         let seeds: Vec<_> = seeds.split_terminator(',').map(|s| with_ports(s, ports)).collect();
         let service = || with_ports(&reachable(host), ports);
@@ -60,6 +64,14 @@ pub fn read(access: &Access) -> Outcome<Guest> {
                 spare = add_seed(&mut config, &service())?;
             }
         }
+    }
+    // Level 2 allows plaintext only on loopback, unless the user has chosen it.
+    if is_implied
+        && !has_keys(&config)?
+        && !config.is_given("seal")
+        && let Some(host) = loopback_host(&config.get("seeds")?)
+    {
+        config.set("bind", &format!("{host}:0"))?;
     }
     if has_keys(&config)? && config.get("seal")? == "off" {
         // Members that do not seal are reached too.
@@ -75,6 +87,18 @@ pub fn read(access: &Access) -> Outcome<Guest> {
         return Err(Failure::Usage(text.into()));
     }
     Ok(Guest { config, spare, unused_bind })
+}
+
+/// The loopback address that reaches these seeds, if they are all on this machine.
+fn loopback_host(seeds: &str) -> Option<&'static str> {
+    let host = |seed: &str| match split_ports(seed.trim()).0.trim_matches(['[', ']']) {
+        "::1" => Some("[::1]"),
+        host if host == "localhost" || host.parse().is_ok_and(|ip: Ipv4Addr| ip.is_loopback()) => {
+            Some("127.0.0.1")
+        }
+        _ => None,
+    };
+    seeds.split(',').map(host).collect::<Option<Vec<_>>>()?.first().copied()
 }
 
 /// Makes the registry one of the `seeds`, which the commands diagnose. `ports` are the service's.

@@ -100,7 +100,12 @@ pub fn is_option(access: &Access, name: &str) -> bool {
 }
 
 pub fn has_secret(config: &Config) -> Outcome<bool> {
-    Ok(!config.get("secret")?.is_empty())
+    Ok(!config.get("secret")?.is_empty() || !config.get("secret_file")?.is_empty())
+}
+
+/// Whether the `defaults` setting is at least 2.
+pub fn has_level_2(config: &Config) -> bool {
+    config.get("defaults").is_ok_and(|level| level.parse().is_ok_and(|level: u32| level >= 2))
 }
 
 pub fn has_keys(config: &Config) -> Outcome<bool> {

@@ -24,7 +24,7 @@ fn dashboard_requires_an_allowed_host_and_the_token() {
     std::fs::write(&file, "\n").unwrap();
     assert_eq!(run(&serve).status.code(), Some(2));
     let token = "0123456789:abcdef";
-    std::fs::write(&file, format!("{token}\n")).unwrap();
+    std::fs::write(&file, format!("\u{feff}{token}\r\n")).unwrap();
     let (_server, address) = start(&[&serve[..], &["--allow-host", "Gossip.test"]].concat());
     std::fs::remove_file(&file).unwrap();
     let status = |host: &str, credentials: &str, path: &str| {

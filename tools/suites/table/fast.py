@@ -140,7 +140,13 @@ def repository() -> list[Step]:
             "packaging/ CMakeLists.txt bindings/ include/ Cargo.toml LICENSE-*",
         ),
         python("exports", f"{repo}exports.py", "build", "binutils", EVERYTHING),
-        python("monitoring", f"{repo}monitoring.py", "build build-rust", "promtool", "docs/"),
+        python(
+            "monitoring",
+            f"{repo}monitoring.py",
+            "build build-rust",
+            "promtool alertmanager namespaces",
+            "docs/",
+        ),
         python(
             "tools",
             f"{repo}bench_incidents.py {repo}runner*.py {repo}setup.py",

@@ -13,6 +13,7 @@ use serde_json::value::RawValue;
 
 use crate::commands::common::input::decode;
 use crate::commands::common::json_value;
+use crate::output::schedules::is_record;
 use crate::output::text::{clip, json_text};
 use crate::output::{type_word, value_json};
 
@@ -99,6 +100,12 @@ impl Row {
 }
 
 impl Backup {
+    /// Drops the records of schedules. Restoring an old record would repeat a run.
+    pub fn without_schedules(mut self) -> Backup {
+        self.values.retain(|key, record| !is_record(key, &record.value));
+        self
+    }
+
     /// Reads a file. The error says what is wrong, and where.
     pub fn parse(bytes: &[u8]) -> Result<Backup, String> {
         let foreign = |why: &str| format!("not a file written by `cluster-gossip backup`: {why}");

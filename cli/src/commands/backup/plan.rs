@@ -7,6 +7,7 @@ use cluster_gossip::{Config, Entry, ErrorKind, Node, SetOptions, Value};
 use super::format::Record;
 use super::save::read_values;
 use crate::failure::{Failure, Outcome};
+use crate::output::schedules::is_record;
 
 /// The settings that decide whether a node accepts a write. The ID is part of a value's header.
 const LIMITS: [&str; 5] =
@@ -45,7 +46,7 @@ fn write(node: &Node, key: &str, record: &Record) -> cluster_gossip::Result<u64>
 }
 
 /// Lists the changes that give the cluster the `wanted` values, in an order that `node` accepts.
-/// Other keys under the prefix `prune` are deleted.
+/// Other keys under the prefix `prune` are deleted. The records of schedules stay as they are.
 pub fn plan(
     node: &Node,
     wanted: &BTreeMap<String, Record>,
@@ -55,7 +56,7 @@ pub fn plan(
     let scratch = scratch_node(node)?;
     let rehearse = |key, record| write(&scratch, key, record).map_err(|e| rejected(key, &e));
     for (key, record) in current.iter().filter(|(key, _)| !wanted.contains_key(*key)) {
-        if prune.is_some_and(|prefix| key.starts_with(prefix)) {
+        if prune.is_some_and(|prefix| key.starts_with(prefix)) && !is_record(key, &record.value) {
             changes.push(Change { key: key.clone(), record: None, exists: true });
         } else {
             rehearse(key, record)?;
@@ -64,7 +65,7 @@ pub fn plan(
     for (key, record) in wanted {
         rehearse(key, record)?;
         let old = current.get(key);
-        if !old.is_some_and(|old| is_restored(old, record)) {
+        if !old.is_some_and(|old| is_restored(old, record) || is_record(key, &old.value)) {
             let (key, record) = (key.clone(), Some(record.clone()));
             changes.push(Change { key, record, exists: old.is_some() });
         }

@@ -73,7 +73,7 @@ pub fn restore(options: &Options, out: &mut Output, args: &Restore) -> Outcome {
         note(&format!("note: the backup is of cluster {:?}, not {cluster:?}", backup.cluster));
     }
     let node = if args.dry_run { witness.clone() } else { args.saving.join(&options.access)? };
-    let selection = Selection::new(backup, &prefix, args.resume_ttl);
+    let selection = Selection::new(backup.without_schedules(), &prefix, args.resume_ttl);
     let changes = plan(&node, &selection.values, args.prune.then_some(&prefix))
         .inspect_err(|_| drop(node.leave(None)))?;
     warn_if_all_pruned(&selection, &changes, &prefix);

@@ -40,7 +40,7 @@ pub fn save(options: &Options, out: &mut Output, args: &Save) -> Outcome {
     let (created, values) = (SystemTime::now().max(UNIX_EPOCH), read_values(&node, &prefix));
     // The backup is valid even if the departure is not acknowledged.
     let _ = node.leave(None);
-    let backup = Backup { cluster, created, prefix, values: values? };
+    let backup = Backup { cluster, created, prefix, values: values? }.without_schedules();
     let Some(path) = args.file.as_deref().filter(|path| !is_standard_stream(path)) else {
         return out.bytes(backup.render().as_bytes());
     };
@@ -107,7 +107,8 @@ fn written_values(backup: &Backup) -> impl Iterator<Item = &String> {
 
 /// The backup at `path`, if there is one. Reading a pipe or a device could block.
 fn read_previous(path: &Path) -> Option<Backup> {
-    Backup::parse(&fs::read(Some(path).filter(|path| path.is_file())?).ok()?).ok()
+    let content = fs::read(Some(path).filter(|path| path.is_file())?).ok()?;
+    Backup::parse(&content).ok().map(Backup::without_schedules)
 }
 
 /// Connects without joining, because a join could let unsynced members bootstrap an empty cluster.

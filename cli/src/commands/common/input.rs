@@ -12,7 +12,7 @@ use serde::de::IgnoredAny;
 
 use crate::failure::{Failure, Outcome};
 use crate::output::text::clip;
-use crate::output::{apparent_type, note};
+use crate::output::{apparent_type, note, type_word};
 use crate::session::interrupt::{Interrupt, POLL_INTERVAL};
 
 /// Maximum size in bytes of a file or a line, so that an endless input cannot exhaust memory.
@@ -135,16 +135,36 @@ pub struct Input {
 }
 
 impl Input {
+    /// Whether the user has chosen a type.
+    pub fn has_type(&self) -> bool {
+        self.value_type.kind.is_some() || self.value_type.type_url.is_some()
+    }
+
     pub fn read(&self) -> Outcome<Value> {
+        if let Some(text) = self.value.as_ref().filter(|_| !self.has_type()) {
+            hint_at_intent(text);
+        }
+        self.read_with(|bytes| self.value_type.parse(bytes))
+    }
+
+    /// Reads a value of the same type as `current`.
+    pub fn read_like(&self, current: &Value) -> Outcome<Value> {
+        let word = type_word(current);
+        let value_type = ValueType {
+            kind: Kind::from_str(word, false).ok(),
+            type_url: match current {
+                Value::Message { type_url, .. } => Some(type_url.clone()),
+                _ => None,
+            },
+        };
+        let explain = |why| format!("{why}, and the key has the type {word}; --type changes it");
+        self.read_with(|bytes| value_type.parse(bytes).map_err(explain))
+    }
+
+    fn read_with(&self, parse: impl Fn(Vec<u8>) -> Result<Value, String>) -> Outcome<Value> {
         match &self.file {
-            Some(path) => self.value_type.parse(read_all(path)?).map_err(|e| invalid(path, e)),
-            None => {
-                let text = self.value.clone().unwrap_or_default();
-                if self.value_type.kind.is_none() && self.value_type.type_url.is_none() {
-                    hint_at_intent(&text);
-                }
-                self.value_type.parse(text.into_bytes()).map_err(Failure::Usage)
-            }
+            Some(path) => parse(read_all(path)?).map_err(|e| invalid(path, e)),
+            None => parse(self.value.clone().unwrap_or_default().into()).map_err(Failure::Usage),
         }
     }
 }

@@ -1,7 +1,8 @@
 //! Helpers that several subcommands share: reading values from arguments, files and JSON,
-//! running a user's shell command, and serving metrics.
+//! running a user's shell command, printing the command that undoes a write, and serving metrics.
 
 pub mod exporter;
 pub mod input;
 pub mod json_value;
 pub mod shell;
+pub mod undo;

@@ -3,7 +3,9 @@
 use std::ops::ControlFlow::{self, Break, Continue};
 use std::time::{Duration, Instant};
 
-use cluster_gossip::{ErrorKind, Lead, LeaderJob, LeaderOptions, Member, Node, NodeState};
+use cluster_gossip::{
+    ErrorKind, JobOptions, Lead, LeaderJob, LeaderOptions, Member, Node, NodeState,
+};
 
 use super::job::Job;
 use super::log::Log;
@@ -89,7 +91,8 @@ impl Campaign<'_> {
         if self.skip_for_leader().is_some() {
             return Ok(job.skip_status);
         }
-        let election = node.leader_job(&job.name, options.into())?;
+        // `lead` has its own rules for restarting the program, at every level of `defaults`.
+        let election = node.leader_job(&job.name, JobOptions::from(options).no_retry())?;
         loop {
             let lead = match self.wait_for_term(&election)? {
                 Continue(lead) => lead,

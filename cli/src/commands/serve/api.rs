@@ -22,7 +22,7 @@ use crate::output::directory::Directory;
 use crate::output::elections;
 use crate::output::events;
 use crate::output::text::clip;
-use crate::output::{accusation_json, ban_json, entry_json, show};
+use crate::output::{accusation_json, ban_json, entry_json, schedules, services, show};
 
 /// Maximum number of entries in one answer, unless the request has a limit.
 const ENTRIES_MAX: usize = 1000;
@@ -38,6 +38,8 @@ pub fn routes() -> Router<Connection> {
         .route("/api/members", get(members))
         .route("/api/entries", get(entries))
         .route("/api/leaders", get(leaders))
+        .route("/api/services", get(all_services))
+        .route("/api/schedules", get(all_schedules))
         .route("/api/shared", get(shared))
         .route("/api/spread", get(last_changes))
 }
@@ -54,7 +56,7 @@ pub async fn diagnosis(State(connection): State<Connection>) -> Answer<Json> {
     let row = |finding: &Finding| {
         let mut row = json!(finding);
         row["member"] = json!(finding.is_about_member().then_some(&finding.subject));
-        row["election"] = json!(finding.is_about_election().then_some(&finding.subject));
+        row["election"] = json!(finding.election_name());
         row
     };
     let rows = Vec::from_iter(findings.iter().map(row));
@@ -173,6 +175,18 @@ fn entry_row(directory: &Directory, entry: &Entry) -> Value {
 /// All elections, ordered by name.
 async fn leaders(State(site): State<Arc<Site>>) -> Answer<Json> {
     Ok(Json(site.node.elections()?.iter().map(elections::json).collect()))
+}
+
+/// All registered services, ordered by name.
+async fn all_services(State(site): State<Arc<Site>>) -> Answer<Json> {
+    let (all, directory) = (site.node.services()?, Directory::read(&site.node)?);
+    Ok(Json(all.iter().map(|(name, each)| services::json(&directory, name, each)).collect()))
+}
+
+/// All schedules, ordered by name.
+async fn all_schedules(State(site): State<Arc<Site>>) -> Answer<Json> {
+    let (all, directory) = (site.node.schedules()?, Directory::read(&site.node)?);
+    Ok(Json(all.iter().map(|schedule| schedules::json(&directory, schedule)).collect()))
 }
 
 /// Parameters of `/api/shared`, as those of `/api/entries`.

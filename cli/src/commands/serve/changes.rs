@@ -6,8 +6,9 @@ use std::time::{Duration, SystemTime};
 
 use cluster_gossip::{Entry, Node};
 
+use crate::output::schedules::is_record;
 use crate::output::text::clip;
-use crate::output::{age, show};
+use crate::output::{age, show, type_word};
 
 /// The limit is per key, so that a busy counter does not push out a flag's history.
 const CHANGES_MAX: usize = 20;
@@ -24,6 +25,8 @@ pub struct Change {
     pub action: &'static str,
     /// The value that was written, or else the value that ended. Empty if that is unknown.
     pub text: String,
+    /// The type of that value.
+    pub kind: Option<&'static str>,
     /// The writer's ID. `None` if the value expired or was lost.
     pub writer: Option<String>,
     pub time: SystemTime,
@@ -42,8 +45,12 @@ pub struct SharedChanges {
 
 impl SharedChanges {
     pub fn add(&mut self, entry: &Entry) {
-        let changes = self.by_key.entry(entry.key().to_owned()).or_default();
         let value = entry.value();
+        // A record changes with every run, and would bury the changes that people have made.
+        if value.as_ref().is_some_and(|value| is_record(entry.key(), value)) {
+            return;
+        }
+        let changes = self.by_key.entry(entry.key().to_owned()).or_default();
         self.last_id += 1;
         let mut change = Change {
             id: self.last_id,
@@ -53,6 +60,7 @@ impl SharedChanges {
                 .as_ref()
                 .map(|value| clip(&show(Some(value)), TEXT_MAX))
                 .unwrap_or_default(),
+            kind: value.as_ref().map(type_word),
             writer: Some(entry.member().to_owned()),
             time: SystemTime::now().checked_sub(age(entry)).unwrap_or(SystemTime::UNIX_EPOCH),
             version: entry.seq(),
@@ -65,7 +73,7 @@ impl SharedChanges {
             (None, None) => change.action = "deleted or expired",
             (Some(last), None) => {
                 change.action = "deleted";
-                change.text.clone_from(&last.text);
+                (change.text, change.kind) = (last.text.clone(), last.kind);
                 // Only a deletion by a member has a version of its own.
                 if last.version == change.version {
                     change.action = if last.ttl.is_some() { "expired" } else { "lost" };

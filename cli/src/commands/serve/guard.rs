@@ -13,6 +13,7 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 
 use super::options::{Server, host_name};
+use crate::commands::common::input::decode;
 use crate::failure::{Failure, Outcome};
 
 /// Attempts are not rate-limited, so a token must be too long to guess.
@@ -54,7 +55,8 @@ impl Guard {
 
 fn read_token(path: &Path) -> Outcome<String> {
     let failed = |why: String| Failure::Usage(format!("--token-file {}: {why}", path.display()));
-    let text = std::fs::read_to_string(path).map_err(|error| failed(error.to_string()))?;
+    let bytes = std::fs::read(path).map_err(|error| failed(error.to_string()))?;
+    let text = decode(&bytes).map_err(failed)?;
     let token = text.trim();
     if token.len() < TOKEN_LENGTH_MIN || !token.bytes().all(|byte| byte.is_ascii_graphic()) {
         return Err(failed(format!(

@@ -54,7 +54,9 @@ impl History {
                 "text": format!("{}: {}", finding.title, finding.text),
                 "remedy": finding.remedy,
                 "member": finding.is_about_member().then_some(&finding.subject),
-                "election": finding.is_about_election().then_some(&finding.subject),
+                "election": finding.election_name(),
+                "service": finding.service,
+                "schedule": finding.schedule,
             })
         };
         let mut before = std::mem::take(&mut self.findings);
@@ -71,8 +73,7 @@ impl History {
         let is_blind = findings.iter().any(|finding| finding.kind == "disconnected");
         for (key, finding) in before {
             // A finding that has only changed its kind, or is out of sight, is not resolved yet.
-            let is_open =
-                |open: &Finding| !open.subject.is_empty() && open.subject == finding.subject;
+            let is_open = |open: &Finding| continues(open, &finding);
             if is_blind {
                 self.findings.insert(key, finding);
             } else if !self.findings.values().any(is_open) {
@@ -106,4 +107,15 @@ impl History {
         self.events.push_front((Instant::now(), row));
         self.events.truncate(EVENTS_MAX);
     }
+}
+
+/// Whether `open` reports the same fault as `ended`.
+fn continues(open: &Finding, ended: &Finding) -> bool {
+    // A service's finding replaces those of its endpoints when the last healthy endpoint fails.
+    let is_merged = open.kind == "service_down" && open.service == ended.service;
+    // After `departed_grace`, a partition is a split brain, whose subject is an address.
+    let is_partition = !open.sides.is_empty() && !ended.sides.is_empty();
+    // A failed job stays a warning for long, and must not hide the recovery of its member.
+    let is_same = !open.subject.is_empty() && open.subject == ended.subject;
+    is_merged || is_partition || is_same && open.election == ended.election
 }

@@ -23,7 +23,8 @@ pub async fn scrape(
     let mut text = String::new();
     let site = connection.site();
     if let Some(site) = &site {
-        text += &site.node.metrics()?.to_string();
+        let registered = site.node.services().unwrap_or_default();
+        text += &site.node.metrics()?.with_services(registered).to_string();
         let services = site.services();
         let alive = services.iter().map(|(name, each)| (label("service", name), each.alive));
         text += &gauge("service_members", "Members of a service that are alive and synced", alive);

@@ -10,6 +10,7 @@ mod metrics;
 mod options;
 mod paging;
 mod response;
+mod services;
 mod site;
 mod spread;
 mod values;

@@ -46,6 +46,7 @@ pub fn changes(site: &Site, params: &Params) -> Answer<Value> {
             "key": change.key,
             "action": change.action,
             "text": change.text,
+            "type": change.kind,
             "time": timestamp(change.time),
             "age": change.time.elapsed().unwrap_or_default().as_secs_f64(),
             "member": writer,

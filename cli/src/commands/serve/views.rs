@@ -15,7 +15,7 @@ use super::connection::Connection;
 use super::paging::{Params, Rank};
 use super::response::{Answer, Json, Refusal};
 use super::site::Site;
-use super::values;
+use super::{services as registered, values};
 use crate::commands::members::{Listed, list};
 use crate::health::{Finding, services};
 use crate::output::directory::Directory;
@@ -39,6 +39,9 @@ async fn view(
     let read = move || match name.as_str() {
         "overview" => overview(&site),
         "members" => Ok(params.page_of_json(members(&site)?, "member")),
+        "services" => registered::services(&site, &params),
+        "endpoints" => registered::endpoints(&site, &params),
+        "schedules" => registered::schedules(&site, &params),
         "entries" => values::entries(&site, &params),
         "shared" => values::shared(&site, &params),
         "changes" => values::changes(&site, &params),

@@ -65,6 +65,12 @@ function value(row, more) {
   ];
 }
 
+/** @param {string} column */
+const endpointsWithout = (column) => ({
+  ...lists.endpoints,
+  columns: lists.endpoints.columns.filter(([heading]) => heading !== column),
+});
+
 /** @type {Detail} */
 export function member(context, [id]) {
   const [selection, { findings }] = [{ member: id }, context.health];
@@ -86,12 +92,51 @@ export function member(context, [id]) {
       findings.filter((finding) => finding.member === id),
       false,
     ),
+    table(context, endpointsWithout("Member"), selection),
+    table(context, lists.schedules, selection),
     table(context, { ...lists.entries, columns }, selection),
     table(context, lists.elections, selection),
     table(context, lists.journals, selection),
     table(context, lists.topics, selection),
     table(context, lists.events, selection),
   ];
+}
+
+/** @type {Detail} */
+export function service(context, path) {
+  const [key, { findings }] = [path.join("/"), context.health];
+  return single(context.rows("services", { key }), key, (row) => [
+    title(key, badge(row.status)),
+    ...findingCards(
+      findings.filter((finding) => finding.service === key),
+      false,
+    ),
+    table(context, endpointsWithout("Service"), { key }),
+  ]);
+}
+
+/** @type {Detail} */
+export function schedule(context, path) {
+  const [key, { findings }] = [path.join("/"), context.health];
+  return single(context.rows("schedules", { key }), key, (row) => [
+    title(key, badge(row.status)),
+    facts({
+      Expression: h("code", {}, row.expression),
+      "Time zone": row.timezone,
+      "Registered by": row.members.length ? plural(row.members.length, "member") : "No live member",
+      "Current run started": row.running_since && lists.scheduleTime(row, "running_since"),
+      "Next run": lists.scheduleTime(row, "next_run"),
+      "Last success": lists.scheduleTime(row, "last_success"),
+      "Last failure": lists.scheduleTime(row, "last_failure"),
+      "Attempts since the last success": row.attempts > 0 && `${row.attempts}`,
+    }),
+    ...findingCards(
+      findings.filter((finding) => finding.schedule === key),
+      false,
+    ),
+    row.error && h("section.card", {}, h("h2", {}, "Last error"), h("pre", {}, row.error)),
+    table(context, lists.candidates, { key }),
+  ]);
 }
 
 /** @type {Detail} */
@@ -160,7 +205,7 @@ export function event(context, [key]) {
     facts({
       "Time (UTC)": row.time,
       Age: duration(row.age),
-      Subject: (row.member ?? row.election) && subjectLinks(row),
+      Subject: (row.member ?? row.election ?? row.service ?? row.schedule) && subjectLinks(row),
       Remedy: row.remedy && withCode(row.remedy),
     }),
   ]);

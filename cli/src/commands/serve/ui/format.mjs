@@ -1,6 +1,6 @@
 // Formats times, numbers, statuses and values.
 
-/** @import { Entry, MemberRef } from "./types" */
+/** @import { MemberRef } from "./types" */
 import { h } from "./dom.mjs";
 import { href } from "./route.mjs";
 
@@ -16,8 +16,18 @@ const UNITS = [
 
 const TONES = Object.entries({
   good: ["healthy", "alive", "joined", "elected", "leader", "cleared", "unbanned"],
-  warn: ["degraded", "warning", "suspect", "joining", "refused", "rolled back"],
-  bad: ["unhealthy", "problem", "dead", "banned", "no leader", "lost"],
+  warn: ["degraded", "warning", "suspect", "joining", "refused", "rolled back", "unavailable"],
+  bad: [
+    "unhealthy",
+    "problem",
+    "dead",
+    "banned",
+    "no leader",
+    "lost",
+    "failing",
+    "unresponsive",
+    "overdue",
+  ],
 });
 
 const JSON_TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"?|\[\s*\]|\{\s*\}|[[\]{},:]|[^\s"[\]{},:]+/g;
@@ -71,7 +81,10 @@ export function memberLink({ member, name, known }) {
 export const icon = (path) =>
   h("svg.icon", { viewBox: "0 0 24 24", "aria-hidden": "true" }, h("path", { d: path }));
 
-/** A value in a table. Quotes distinguish the string "true" from a boolean. @param {Entry} entry */
+/**
+ * A value in a table. Quotes distinguish the string "true" from a boolean.
+ * @param {{ type: string | null, text: string }} value
+ */
 export function preview({ type, text }) {
   if (type === "json") return h("code", {}, text.replace(/\s*\n\s*/g, " "));
   return h("code", {}, type === "text" ? `"${text}"` : text);

@@ -1,7 +1,7 @@
 // The health headline, and the findings with their remedies.
 
 /** @import { Content } from "./dom.mjs" */
-/** @import { Finding, Health } from "./types" */
+/** @import { Finding, Health, Subject } from "./types" */
 import { h } from "./dom.mjs";
 import { badge, chips, icon, link, number, plural, tone } from "./format.mjs";
 
@@ -54,11 +54,13 @@ export function banner(health) {
 export const withCode = (text) =>
   text.split("`").map((part, i) => (i % 2 ? h("code", {}, part) : part));
 
-/** @param {Pick<Finding, "member" | "election">} subject */
-export const subjectLinks = ({ member, election }) => [
+/** @param {Subject} subject */
+export const subjectLinks = ({ member, election, service, schedule }) => [
   member && link(["members", member], "View member"),
   " ",
   election && link(["elections", election], "View election"),
+  service && link(["services", service], "View service"),
+  schedule && link(["schedules", schedule], "View schedule"),
 ];
 
 /** @param {string[]} names @param {number} index */
@@ -83,7 +85,7 @@ export function findingCards(findings, hasLinks = true) {
   const item = (/** @type {Finding} */ finding) =>
     h(
       "li",
-      { key: finding.member ?? finding.election },
+      { key: finding.member ?? finding.election ?? finding.service ?? finding.schedule },
       finding.text,
       " ",
       hasLinks && subjectLinks(finding),

@@ -1,7 +1,7 @@
 // The columns of each table.
 
 /** @import { Column, Table } from "./table.mjs" */
-/** @import { Election, Entry } from "./types" */
+/** @import { Election, Entry, Schedule, ScheduleTime } from "./types" */
 import { h } from "./dom.mjs";
 import {
   NONE,
@@ -52,6 +52,70 @@ export const members = {
   ],
 };
 
+/** @type {Table<"services">} */
+export const services = {
+  view: "services",
+  title: "Services",
+  empty: "No member has registered a service.",
+  sort: "urgency",
+  key: (row) => row.key,
+  columns: [
+    ["Service", "key", (row) => link(["services", row.key], row.key), "name"],
+    ["Status", "urgency", (row) => badge(row.status)],
+    ["Healthy members", "healthy", (row) => `${number(row.healthy)} of ${number(row.count)}`],
+    ["Problem", "reason", (row) => row.reason ?? NONE, "wide"],
+  ],
+};
+
+/** @type {Table<"endpoints">} */
+export const endpoints = {
+  view: "endpoints",
+  title: "Endpoints",
+  empty: "No endpoints.",
+  sort: "urgency",
+  key: (row) => `${row.member} ${row.key}`,
+  columns: [
+    ["Service", "key", (row) => link(["services", row.key], row.key), "name"],
+    ["Member", "name", memberLink, "name"],
+    ["Endpoint", "endpoint", (row) => h("code", {}, row.endpoint), "name"],
+    ["State", "urgency", (row) => badge(row.state)],
+    ["Since", "since", (row) => duration(row.since), "time"],
+    ["Withdrawn because", "reason", (row) => row.reason ?? NONE, "wide"],
+  ],
+};
+
+/** @param {Schedule} schedule @param {ScheduleTime} field */
+export function scheduleTime(schedule, field) {
+  const time = schedule[field];
+  if (!time) return NONE;
+  return [schedule.relative[field], " ", h("small", {}, new Date(time).toLocaleString())];
+}
+
+/** @type {Table<"schedules">} */
+export const schedules = {
+  view: "schedules",
+  title: "Schedules",
+  empty: "No member has registered a schedule.",
+  sort: "urgency",
+  key: (row) => row.key,
+  columns: [
+    [
+      "Schedule",
+      "key",
+      (row) => [
+        link(["schedules", row.key], row.key),
+        h("small", {}, `${row.expression} (${row.timezone})`),
+      ],
+      "name",
+    ],
+    ["Status", "urgency", (row) => badge(row.status)],
+    ["Next run", "next_run", (row) => scheduleTime(row, "next_run")],
+    ["Last success", "last_success", (row) => scheduleTime(row, "last_success")],
+    ["Last failure", "last_failure", (row) => scheduleTime(row, "last_failure")],
+    ["Error", "error", (row) => row.error ?? NONE, "wide"],
+  ],
+};
+
 /** @type {Table<"shared">} */
 export const shared = {
   view: "shared",
@@ -82,7 +146,8 @@ export const changes = {
       (row) => [new Date(row.time).toLocaleString(), h("small", {}, `${duration(row.age)} ago`)],
     ],
     ["Change", "action", (row) => badge(row.action)],
-    ["Value", "text", (row) => h("code", {}, row.text), "wide"],
+    ["Value", "text", preview, "wide"],
+    ["Type", "type", (row) => (row.type ? chips([row.type]) : NONE)],
     [
       "Writer",
       "name",

@@ -18,6 +18,8 @@ const TIMEOUT_MS = 5000;
 /** @type {[list: Table<any>, detail: details.Detail, icon: string][]} */
 const SECTIONS = [
   [lists.members, details.member, "M4 4h16v6H4zM4 14h16v6H4zM7.5 7h.01M7.5 17h.01"],
+  [lists.services, details.service, "M12 3l8 4.5v9L12 21l-8-4.5v-9zM4 7.5l8 4.5 8-4.5M12 12v9"],
+  [lists.schedules, details.schedule, "M4 6h16v14H4zM4 11h16M8 3v5M16 3v5"],
   [lists.shared, details.shared, "M5 21V4h14l-3 4.5 3 4.5H5"],
   [lists.changes, details.shared, "M4 20h4L19 9l-4-4L4 16zM13 7l4 4"],
   [lists.entries, details.entry, "M4 5h16v14H4zM4 10h16M10 5v14"],

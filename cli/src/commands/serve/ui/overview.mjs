@@ -124,7 +124,12 @@ function serviceMap(data, findings) {
         services.get(name)?.missing.map(absent),
       ),
     );
-  return h("section.card", {}, h("h2", {}, "Services"), h("div.groups", {}, names.map(group)));
+  return h(
+    "section.card",
+    {},
+    h("h2", {}, "Members by service"),
+    h("div.groups", {}, names.map(group)),
+  );
 }
 
 /** @param {Overview} data */

@@ -9,7 +9,11 @@ export interface Finding {
   sides?: string[][];
   member?: string | null;
   election?: string | null;
+  service?: string | null;
+  schedule?: string | null;
 }
+
+export type Subject = Pick<Finding, "member" | "election" | "service" | "schedule">;
 
 export interface Health {
   cluster: string;
@@ -56,6 +60,7 @@ export interface Entry extends MemberRef {
 export interface Change extends Pick<Election, "key" | "member" | "name"> {
   id: number;
   action: string;
+  type: string | null;
   text: string;
   time: string;
   age: number;
@@ -68,6 +73,36 @@ export interface Service {
   missing: string[];
 }
 
+export interface RegisteredService {
+  key: string;
+  status: string;
+  healthy: number;
+  count: number;
+  reason: string | null;
+}
+
+export interface Endpoint extends MemberRef {
+  key: string;
+  endpoint: string;
+  state: string;
+  reason: string | null;
+  since: number;
+}
+
+export type ScheduleTime = "running_since" | "next_run" | "last_success" | "last_failure";
+
+export interface Schedule extends Record<ScheduleTime, string | null> {
+  key: string;
+  expression: string;
+  timezone: string;
+  status: string;
+  members: { id: string; name: string }[];
+  error: string | null;
+  attempts: number;
+  /** The times in words, by the server's clock. */
+  relative: Record<ScheduleTime, string | null>;
+}
+
 export interface Election {
   key: string;
   status: string;
@@ -78,20 +113,21 @@ export interface Election {
   options: string;
 }
 
-export interface ClusterEvent {
+export interface ClusterEvent extends Subject {
   id: string;
   kind: string;
   text: string;
   time: string;
   age: number;
   remedy?: string;
-  member?: string | null;
-  election?: string | null;
 }
 
 /** The row type of each table. */
 export interface Rows {
   members: Member;
+  services: RegisteredService;
+  endpoints: Endpoint;
+  schedules: Schedule;
   entries: Entry;
   shared: Entry;
   changes: Change;
