@@ -201,15 +201,19 @@ if [ "$mode" = plain ] && [ -n "${TEST_ALL:-}" ]; then
     runs one refuses-a-character refuses "'c'"
     runs one warns-of-a-discarded-view warns_if_discarded 'view("k")'
     runs one warns-of-a-discarded-term warns_if_discarded 'leading("n", {}, cg::forever)'
+    runs one warns-of-a-discarded-registration warns_if_discarded 'register_service("n", "e")'
+    runs one warns-of-a-discarded-schedule warns_if_discarded 'schedule("n", "1s", [](auto &) {})'
     build build-tsan $cxx17 -fsanitize=thread -o "$out/tsan" "$here/thread_sanitizer.cpp" $link &&
         runs one tsan env TSAN_OPTIONS=ignore_noninstrumented_modules=1 "$out/tsan"
 fi
 build_and_run binding "$cxx17" "$here/binding.cpp" "$link"
 build_and_run jobs "$cxx17" "$here/jobs.cpp" "$link"
+build_and_run services "$cxx17" "$here/services.cpp" "$link"
 build_and_run dlopen_cpp "$cxx17" "$here/dlopen.cpp" "-ldl -lpthread" "$library"
 if [ -n "${TEST_ALL:-}" ]; then
     build_and_run binding_plain "$cxx17 $plain_cxx" "$here/binding.cpp" "$link"
     build_and_run jobs_plain "$cxx17 $plain_cxx" "$here/jobs.cpp" "$link"
+    build_and_run services_plain "$cxx17 $plain_cxx" "$here/services.cpp" "$link"
     build_and_run dlopen_cpp_plain "$cxx17 $plain_cxx" "$here/dlopen.cpp" "-ldl -lpthread" \
         "$library"
 fi

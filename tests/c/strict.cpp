@@ -24,6 +24,9 @@ int main() {
     if (!node->try_subscribe_owners("", [](const cg::event &) noexcept {})) return 1;
     if (!node->try_leading("n", {1}, cg::forever, [] {}) || !node->try_leader("n")) return 1;
     if (!node->try_run_as_leader("n", {}, [](const cg::leadership &) {})) return 1;
+    if (!cg::node::try_join("strict") || !node->try_register_service("n", "e")) return 1;
+    if (!node->try_schedule("n", std::chrono::hours(1), [](const cg::scheduled_run &) {})) return 1;
+    if (!node->service("n").try_pick() || !node->try_withdraw()) return 1;
 #ifdef DISCARDED
     node->DISCARDED;
 #endif

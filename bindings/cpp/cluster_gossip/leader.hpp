@@ -118,6 +118,7 @@ private:
     template <class N>
     friend class electing;
     friend class leader_job;
+    friend class scheduled_job;
     candidate(gossip_node owner, gossip_watch seat)
         : node_(owner), seat_(std::make_shared<detail::watch>(seat)) {}
 

@@ -15,7 +15,9 @@ struct job_options {
     milliseconds watchdog{0};  ///< ends a term without report_progress for this long; 0 for none
     /// Keeps the job running when its work throws. The node logs the exception, releases the lease,
     /// and campaigns again after a backoff of 1 s that doubles up to 30 s. Not for run_if_elected.
+    /// With the setting defaults=2, this is the default.
     bool retry = false;
+    bool no_retry = false;  ///< lets an exception end the job even with defaults=2; retry wins
 };
 
 /// The work for one term. It must return promptly when leadership::wait_end returns true.
@@ -41,6 +43,7 @@ public:
 private:
     template <class N>
     friend class running_jobs;
+    friend class scheduled_job;
     leader_job(gossip_node owner, gossip_watch seat, bool retries)
         : seat_(owner, seat), retries_(retries) {}
 
@@ -94,8 +97,8 @@ public:
     /// Calls `work` on this thread whenever this node leads, until the node leaves or is closed.
     ///
     /// Once the work has returned, the node releases the lease and campaigns again, also after a
-    /// ban is lifted. An exception of the work is logged. It also ends the call, unless
-    /// job_options::retry is set or the term was already lost.
+    /// ban is lifted. An exception of the work is logged. It also ends the call, unless the job
+    /// is retried (see job_options) or the term was already lost.
     result<void> try_run_as_leader(std::string_view name, job_options how,
                                    const leader_work &work) {
         const auto job = watch_job(name, how, 0);
@@ -123,10 +126,12 @@ private:
                                                  std::uint32_t flags) {
         const gossip_node owner = static_cast<const N *>(this)->raw();
         if (how.retry) flags |= std::uint32_t{GOSSIP_JOB_RETRY};
+        else if (how.no_retry) flags |= std::uint32_t{GOSSIP_JOB_NO_RETRY};
+        const bool retries = how.retry || (!how.no_retry && detail::has_level_2(owner));
         return detail::then(
             detail::c::gossip_watch_job(owner, name, detail::c_quorum(how.quorum),
                                         how.lease.count(), how.watchdog.count(), flags),
-            [&](auto seat) { return cluster_gossip::leader_job(owner, seat, how.retry); });
+            [&](auto seat) { return cluster_gossip::leader_job(owner, seat, retries); });
     }
 };
 

@@ -11,6 +11,8 @@
 #include "cluster_gossip/leader_job.hpp"
 #include "cluster_gossip/messages.hpp"
 #include "cluster_gossip/owners.hpp"
+#include "cluster_gossip/schedules.hpp"
+#include "cluster_gossip/services.hpp"
 #include "cluster_gossip/state.hpp"
 #include "cluster_gossip/subscribing.hpp"
 #include "cluster_gossip/view.hpp"
@@ -31,10 +33,32 @@ struct roster {
 ///     node.set("price:apple", 3);
 class node : public keeping<node>, public subscribing<node>, public viewing<node>,
              public watching<node>, public owning<node>, public electing<node>,
-             public running_jobs<node>, public messaging<node> {
+             public running_jobs<node>, public messaging<node>, public serving<node>,
+             public scheduling<node> {
 public:
     using name_and_value = std::pair<std::string_view, std::string_view>;
 
+    /// Opens a node for a service, and waits until it is synced with the named cluster. The node
+    /// has defaults=2, then the CLUSTER_GOSSIP_* variables, then the overrides. It prints its
+    /// warnings to standard error. GOSSIP_ERR_TIMEOUT says why it is not synced after 15 s.
+    static result<node> try_join(std::string_view cluster,
+                                 const std::vector<name_and_value> &overrides = {}) {
+        const auto settings = join_settings(cluster, overrides);
+        if (!settings) return settings.error();
+        auto opened = try_open(*settings);
+        if (!opened) return opened;
+        auto log = opened->try_subscribe(filter(event_kind::warning), [](const event &e) noexcept {
+            if (e.kind() == event_kind::warning) detail::print_warning(e.text());
+        });
+        if (!log) return log.error();
+        log->detach();
+        std::string why;
+        const auto synced =
+            detail::c::gossip_wait_synced(opened->raw(), milliseconds(GOSSIP_JOIN_TIMEOUT_MS), &why);
+        if (!synced) return synced.error();
+        if (!*synced) return error(GOSSIP_ERR_TIMEOUT, why);
+        return opened;
+    }
     /// Opens a node: binds its sockets and starts to join the cluster, without waiting for a peer.
     /// Use try_wait_synced or event_kind::node_state to see when it has joined.
     static result<node> try_open(std::initializer_list<name_and_value> settings) {
@@ -61,8 +85,9 @@ public:
     /// Announces the departure without waiting for acknowledgements, flushes shared values,
     /// journals and bans within leave_timeout, and closes the node. Waits for a running callback,
     /// so hold no lock that the callback needs. Does not wait for the end inside a callback of this
-    /// node.
+    /// node. Endpoints are withdrawn and jobs finish first, as in try_close.
     ~node() {
+        gossip_withdraw(id_.get());
         gossip_leave_flush(id_.get());
         if (detail::after_callbacks(gossip_close(id_.get())) == GOSSIP_ERR_WOULD_DEADLOCK)
             gossip_close_nowait(id_.get());
@@ -110,7 +135,11 @@ public:
     /// Leaves the cluster, normally within the setting leave_timeout, and closes the node. When
     /// it returns, no callback of the node runs any more. Inside a callback of this node it does
     /// not wait for the end. Succeeds if the node is closed already.
+    ///
+    /// It first calls try_withdraw, and waits for running jobs: up to 25 s with defaults=2, and
+    /// otherwise up to leave_timeout.
     result<void> try_close() {
+        gossip_withdraw(id_.get());
         gossip_abandon_leases(id_.get());
         gossip_leave(id_.get(), -1);
         return try_kill();
@@ -274,6 +303,19 @@ private:
     template <class T, class U>
     friend result<T> detail::as(result<U> &&);
     explicit node(gossip_node raw) noexcept : id_(raw) {}
+
+    static result<config> join_settings(std::string_view cluster,
+                                        std::vector<name_and_value> overrides) {
+        auto c = config::try_create();
+        if (!c) return c;
+        if (auto r = c->try_set("defaults", std::to_string(GOSSIP_JOIN_DEFAULTS)); !r)
+            return r.error();
+        if (auto r = c->try_read_env(); !r) return r.error();
+        overrides.emplace_back("cluster", cluster);
+        for (const auto &[name, text] : overrides)
+            if (auto r = c->try_set(name, text); !r) return r.error();
+        return c;
+    }
 
     result<bool> wait_until(std::int32_t goal, std::uint64_t number, milliseconds timeout) const {
         const auto made = detail::c::gossip_watch_node(raw(), goal, number, std::nullopt);

@@ -121,7 +121,8 @@ public:
     }
     /// Reads a shared value as the type of `fallback`: bool, an integer type, double, or a string,
     /// which is returned as std::string. Returns the fallback if there is no value, if the value
-    /// does not fit the type, or if the node is not synced yet.
+    /// does not fit the type, or if the node is not synced yet. With the setting defaults=2, a text
+    /// that spells a boolean or a number fits that type.
     template <class V, class T = std::conditional_t<std::is_arithmetic_v<V>, V, std::string>>
     result<T> try_shared_value(std::string_view key, const V &fallback) const {
         const auto found = try_get_shared(key);
@@ -130,6 +131,11 @@ public:
         using stored = std::conditional_t<std::is_arithmetic_v<T>, T, std::string_view>;
         const auto typed = (*found)->template try_as<stored>();
         if (typed) return T(*typed);
+        if ((*found)->text()) {
+            const auto again = read(std::nullopt, key, GOSSIP_GET_SHARED | GOSSIP_GET_PARSED);
+            if (again && !again->empty())
+                if (const auto parsed = (*again)[0].template try_as<stored>()) return T(*parsed);
+        }
         const char *expected = "a string";
         if (std::is_arithmetic_v<T>) expected = "a number that fits its type";
         if (std::is_same_v<T, bool>) expected = "a boolean";

@@ -4,6 +4,7 @@
 #define CLUSTER_GOSSIP_SUBSCRIPTION_HPP
 
 #include <atomic>
+#include <cstdio>
 #include <exception>
 
 #include "cluster_gossip/calls.hpp"
@@ -212,6 +213,31 @@ namespace detail {
 template <class F>
 result<subscription> listen(gossip_watch to, std::uint32_t what, F call) {
     return as<subscription>(c::gossip_watch_subscribe(to, what, make_callback(std::move(call))));
+}
+
+/// Whether the node's setting `defaults` is at least 2.
+inline bool has_level_2(gossip_node of) {
+    const auto level = c::gossip_setting_get(of, "defaults");
+    return level && *level != "1";
+}
+
+inline void print_warning(std::string_view text) noexcept {
+    static_cast<void>(std::fprintf(stderr, "cluster_gossip: warning: %.*s\n",
+                                   static_cast<int>(text.size()), data(text)));
+}
+
+/// Describes an exception. Never empty, because the library takes an empty text for a success.
+inline std::string text_of([[maybe_unused]] const std::exception_ptr &thrown) {
+#if CLUSTER_GOSSIP_EXCEPTIONS
+    try {
+        std::rethrow_exception(thrown);
+    } catch (const std::exception &known) {
+        if (*known.what() != '\0') return known.what();
+    } catch (...) {
+        // It has no message.
+    }
+#endif
+    return "an exception without a message";
 }
 
 /// Says what a watch is waiting for. Empty if its condition holds.

@@ -246,6 +246,9 @@
 #ifdef CLUSTER_GOSSIP_THROWING_NODE
 #undef CLUSTER_GOSSIP_THROWING_NODE
 #if CLUSTER_GOSSIP_EXCEPTIONS
+    static node join(std::string_view cluster, const std::vector<name_and_value> &overrides = {}) {
+        return try_join(std::move(cluster), overrides).value();
+    }
     static node open(std::initializer_list<name_and_value> settings) {
         return try_open(std::move(settings)).value();
     }
@@ -422,6 +425,48 @@
     [[nodiscard]]
     cluster_gossip::leader_job leader_job(std::string_view name, job_options how = {}) {
         return try_leader_job(std::move(name), std::move(how)).value();
+    }
+#endif
+#endif
+
+#ifdef CLUSTER_GOSSIP_THROWING_SCHEDULING
+#undef CLUSTER_GOSSIP_THROWING_SCHEDULING
+#if CLUSTER_GOSSIP_EXCEPTIONS
+    template <class F>
+    scheduled_job schedule(std::string_view name, std::string_view expression, F work,
+            const schedule_options &how = {}) {
+        return try_schedule(std::move(name), std::move(expression), std::move(work), how).value();
+    }
+    template <class F>
+    scheduled_job schedule(std::string_view name, milliseconds interval, F work,
+            const schedule_options &how = {}) {
+        return try_schedule(std::move(name), std::move(interval), std::move(work), how).value();
+    }
+#endif
+#endif
+
+#ifdef CLUSTER_GOSSIP_THROWING_SERVICE
+#undef CLUSTER_GOSSIP_THROWING_SERVICE
+#if CLUSTER_GOSSIP_EXCEPTIONS
+    std::string pick() const {
+        return try_pick().value();
+    }
+    std::vector<std::string> endpoints() const {
+        return try_endpoints().value();
+    }
+#endif
+#endif
+
+#ifdef CLUSTER_GOSSIP_THROWING_SERVING
+#undef CLUSTER_GOSSIP_THROWING_SERVING
+#if CLUSTER_GOSSIP_EXCEPTIONS
+    registration register_service(std::string_view name, std::string_view endpoint,
+            health_check check = nullptr, service_options how = {}) {
+        return try_register_service(std::move(name), std::move(endpoint),
+            std::move(check), std::move(how)).value();
+    }
+    void withdraw() {
+        return try_withdraw().value();
     }
 #endif
 #endif

@@ -23,6 +23,7 @@ struct view_handlers {
     /// has died, left, restarted or was banned.
     std::function<void(const event &)> removed = nullptr;
     /// Gets their exceptions. Without it, an exception ends the program, as in a noexcept function.
+    /// With the setting defaults=2, it is printed to standard error instead.
     std::function<void(std::exception_ptr)> on_error = nullptr;
 };
 
@@ -168,9 +169,11 @@ private:
             if (!found && found.status() != GOSSIP_ERR_NOT_READY) return found.error();
             return made;
         }
-        auto report = [on_error = std::move(handlers.on_error)](const std::exception_ptr &thrown) {
-            if (!on_error) std::terminate();
-            on_error(thrown);
+        auto report = [on_error = std::move(handlers.on_error),
+                       logs = detail::has_level_2(made.node_)](const std::exception_ptr &thrown) {
+            if (on_error) return on_error(thrown);
+            if (!logs) std::terminate();
+            detail::print_warning("a view handler has failed: " + detail::text_of(thrown));
         };
         auto call = [to = std::move(handlers)](const event &change) {
             const auto step = change.view();
