@@ -104,6 +104,16 @@ static inline void never_called(void *user, const gossip_event *event) { (void)u
       OUT_ID(gossip_sub, gossip_owners_subscribe(it, NULL, never_called, NULL, NULL, &out)))       \
     X(gossip_watch_leader,                                                                         \
       OUT_ID(gossip_watch, gossip_watch_leader(it, "n", 1, 0, 0, &out, NULL, 0)))                  \
+    X(gossip_watch_schedule,                                                                       \
+      OUT_ID(gossip_watch, gossip_watch_schedule(it, "s", 1, "0 3 * * *", "Europe/Berlin", 0, 0,   \
+                                                 &out, NULL, 0)))                                  \
+    X(gossip_service_register,                                                                     \
+      OUT_ID(gossip_watch, gossip_service_register(it, "s", 1, "e", 1, 0, &out, NULL, 0)))         \
+    X(gossip_service_pick,                                                                         \
+      OUT_POINTER(gossip_bytes, gossip_bytes_free, gossip_service_pick(it, "s", 1, &out)))         \
+    X(gossip_service_endpoints,                                                                    \
+      OUT_POINTER(gossip_table, gossip_table_free, gossip_service_endpoints(it, "s", 1, &out)))    \
+    X(gossip_withdraw, return gossip_withdraw(it))                                                 \
     X(gossip_stop_jobs, return gossip_stop_jobs(it, 0))                                            \
     X(gossip_abandon_leases, return gossip_abandon_leases(it))                                     \
     X(gossip_leader,                                                                               \
@@ -121,6 +131,7 @@ static inline void never_called(void *user, const gossip_event *event) { (void)u
     X(gossip_wait_saved, return gossip_wait_saved(it, 0, NULL, 0))                                 \
     X(gossip_leave, return gossip_leave(it, 0))                                                    \
     X(gossip_leave_nowait, return gossip_leave_nowait(it))                                         \
+    X(gossip_leave_timed_out, return gossip_leave_timed_out(it))                                   \
     X(gossip_leave_flush, return gossip_leave_flush(it))                                           \
     X(gossip_close_nowait, return gossip_close_nowait(it))                                         \
     X(gossip_close, return gossip_close(it))
@@ -148,6 +159,12 @@ static inline gossip_status notify_with_new(gossip_queue it, int is_source) {
     X(gossip_unsubscribe_nowait, return gossip_unsubscribe_nowait(it))   \
     X(gossip_unsubscribe, return gossip_unsubscribe(it))
 
+/* The calls of services and schedules. */
+#define WATCH_CALLS(X)                                                   \
+    X(gossip_term_slot, OUT_NUMBER(int64_t, gossip_term_slot(it, &out))) \
+    X(gossip_service_report, return gossip_service_report(it, "", 0))    \
+    X(gossip_service_withdraw, return gossip_service_withdraw(it))
+
 #define DEFINE_CONFIG(name, ...)                           \
     static inline gossip_status call_##name(uint64_t id) { \
         const gossip_config it = {id};                     \
@@ -168,10 +185,16 @@ static inline gossip_status notify_with_new(gossip_queue it, int is_source) {
         const gossip_sub it = {id};                        \
         __VA_ARGS__;                                       \
     }
+#define DEFINE_WATCH(name, ...)                            \
+    static inline gossip_status call_##name(uint64_t id) { \
+        const gossip_watch it = {id};                      \
+        __VA_ARGS__;                                       \
+    }
 CONFIG_CALLS(DEFINE_CONFIG)
 NODE_CALLS(DEFINE_NODE)
 QUEUE_CALLS(DEFINE_QUEUE)
 SUB_CALLS(DEFINE_SUB)
+WATCH_CALLS(DEFINE_WATCH)
 
 typedef struct call {
     const char *name;
@@ -183,6 +206,7 @@ static const call config_calls[] = {CONFIG_CALLS(ROW){NULL, NULL}};
 static const call node_calls[] = {NODE_CALLS(ROW){NULL, NULL}};
 static const call queue_calls[] = {QUEUE_CALLS(ROW){NULL, NULL}};
 static const call sub_calls[] = {SUB_CALLS(ROW){NULL, NULL}};
+static const call watch_calls[] = {WATCH_CALLS(ROW){NULL, NULL}};
 #undef ROW
 
 /* Checks that every call in the list returns `want` or `or_want` for the id. Prints the others

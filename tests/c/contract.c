@@ -152,12 +152,14 @@ TEST(zero_foreign_and_made_up_ids_are_answered) {
     all_answer(node_calls, 0, GOSSIP_ERR_INVALID_HANDLE, GOSSIP_ERR_INVALID_HANDLE);
     all_answer(queue_calls, 0, GOSSIP_ERR_INVALID_HANDLE, GOSSIP_ERR_INVALID_HANDLE);
     all_answer(sub_calls, 0, GOSSIP_ERR_INVALID_HANDLE, GOSSIP_ERR_INVALID_HANDLE);
+    all_answer(watch_calls, 0, GOSSIP_ERR_INVALID_HANDLE, GOSSIP_ERR_INVALID_HANDLE);
 
     all_answer(config_calls, node.id, GOSSIP_ERR_INVALID_HANDLE, GOSSIP_ERR_INVALID_HANDLE);
     all_answer(node_calls, queue.id, GOSSIP_ERR_INVALID_HANDLE, GOSSIP_ERR_INVALID_HANDLE);
     all_answer(node_calls, sub.id, GOSSIP_ERR_INVALID_HANDLE, GOSSIP_ERR_INVALID_HANDLE);
     all_answer(queue_calls, sub.id, GOSSIP_ERR_INVALID_HANDLE, GOSSIP_ERR_INVALID_HANDLE);
     all_answer(sub_calls, config.id, GOSSIP_ERR_INVALID_HANDLE, GOSSIP_ERR_INVALID_HANDLE);
+    all_answer(watch_calls, node.id, GOSSIP_ERR_INVALID_HANDLE, GOSSIP_ERR_INVALID_HANDLE);
 
     {
         gossip_sub out = {UNTOUCHED_NUMBER};
@@ -233,6 +235,17 @@ TEST(what_was_closed_stays_closed) {
     all_answer(queue_calls, queue.id, GOSSIP_ERR_CLOSED, GOSSIP_ERR_CLOSED);
     all_answer(sub_calls, sub.id, GOSSIP_ERR_CLOSED, GOSSIP_ERR_CLOSED);
     all_answer(sub_calls, sub.id, GOSSIP_ERR_CLOSED, GOSSIP_ERR_CLOSED);
+}
+
+TEST(watch_of_another_kind_or_freed_is_refused) {
+    gossip_watch watch = {0};
+    const gossip_node node = open_node("contract", NULL, NULL);
+    CHECK_STILL();
+    CHECK_OK(gossip_watch_node(node, GOSSIP_WAIT_SYNCED, 0, NULL, &watch, NULL, 0));
+    all_answer(watch_calls, watch.id, GOSSIP_ERR_INVALID_ARGUMENT, GOSSIP_ERR_INVALID_ARGUMENT);
+    CHECK_OK(gossip_watch_free(watch));
+    all_answer(watch_calls, watch.id, GOSSIP_ERR_CLOSED, GOSSIP_ERR_CLOSED);
+    CHECK_OK(gossip_close(node));
 }
 
 TEST(an_id_is_not_used_again_for_the_next_object) {
@@ -707,6 +720,7 @@ int main(void) {
     RUN(a_failed_read_names_its_place_and_changes_nothing);
     RUN(zero_foreign_and_made_up_ids_are_answered);
     RUN(what_was_closed_stays_closed);
+    RUN(watch_of_another_kind_or_freed_is_refused);
     RUN(an_id_is_not_used_again_for_the_next_object);
     RUN(null_where_none_may_be_is_an_invalid_argument);
     RUN(accessors_of_null_give_nothing);

@@ -31,7 +31,7 @@ def declarations(code):
     return {" ".join(each.split()) for each in found}
 
 
-@pytest.mark.parametrize("block", ["calls", "leader", "once"])
+@pytest.mark.parametrize("block", ["calls", "leader", "services", "once"])
 def test_page_shows_the_declarations_of_the_header(block):
     code = Page(ROOT / "docs/c-api.md", 4711).blocks[block]
     shown = declarations(code)
