@@ -19,5 +19,6 @@ export declare class ScheduledJob {
     private readonly ended;
     /** Starts no further run on this node. Resolves when a running slot has returned. */
     stop(): Promise<void>;
-    [Symbol.asyncDispose]: () => Promise<void>;
+    /** Leaves the wait for a running slot to the node's `close`, which has a time limit. */
+    [Symbol.dispose]: () => void;
 }

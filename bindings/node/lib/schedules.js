@@ -62,6 +62,7 @@ class ScheduledJob {
         this.stopping.abort();
         await this.ended;
     }
-    [Symbol.asyncDispose] = () => this.stop();
+    /** Leaves the wait for a running slot to the node's `close`, which has a time limit. */
+    [Symbol.dispose] = () => this.stopping.abort();
 }
 exports.ScheduledJob = ScheduledJob;

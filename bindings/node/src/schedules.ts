@@ -52,5 +52,6 @@ export class ScheduledJob {
     await this.ended;
   }
 
-  [Symbol.asyncDispose] = (): Promise<void> => this.stop();
+  /** Leaves the wait for a running slot to the node's `close`, which has a time limit. */
+  [Symbol.dispose] = (): void => this.stopping.abort();
 }
