@@ -29,7 +29,7 @@ namespace ClusterGossip
                 return AsTask(plain);
             }
             Type type = typeof(T);
-            if (type.IsGenericType && type.GetGenericTypeDefinition() == typeof(ValueTask<>))
+            if (IsValueTask(type))
             {
                 // This form of reflection survives trimming and ahead-of-time compilation.
                 var asTask = (MethodInfo)type.GetMemberWithSameMetadataDefinitionAs(
@@ -92,6 +92,9 @@ namespace ClusterGossip
             };
         }
 #if NET
+
+        internal static bool IsValueTask(Type type) => type == typeof(ValueTask)
+            || (type.IsGenericType && type.GetGenericTypeDefinition() == typeof(ValueTask<>));
 
         internal static Func<Change, Task> AsTask(Func<Change, ValueTask> handler)
         {

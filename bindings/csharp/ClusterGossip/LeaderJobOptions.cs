@@ -28,8 +28,15 @@ namespace ClusterGossip
         /// <summary>
         /// Keeps the job running when its work throws. The node logs the exception, releases the
         /// lease, and campaigns again after a backoff of 1 s that doubles up to 30 s.
-        /// <see cref="Node.RunIfElectedAsync"/> ignores this option.
+        /// <see cref="Node.RunIfElectedAsync"/> ignores this option. At level 2 of
+        /// <c>defaults</c>, as after <see cref="Node.Join"/>, it is on unless you set it to false.
         /// </summary>
-        public bool Retry { get; set; }
+        public bool Retry
+        {
+            get => ExplicitRetry ?? false;
+            set => ExplicitRetry = value;
+        }
+
+        internal bool? ExplicitRetry { get; private set; }
     }
 }

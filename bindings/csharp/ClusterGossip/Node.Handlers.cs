@@ -50,6 +50,18 @@ namespace ClusterGossip
             where T : struct => Observe(Listener(topic, noSelf, false), handler, sequential);
 
         /// <summary>
+        /// Calls a handler for each message, and reports a failed <c>ValueTask</c>. At level 2 of
+        /// <c>defaults</c>, each call waits for the previous call's task.
+        /// </summary>
+        public Subscription OnMessage<T>(string topic, Func<Change, T> handler)
+            where T : struct => OnMessage(topic, handler, false);
+
+        /// <inheritdoc cref="OnMessage{T}(string, Func{Change, T})"/>
+        public Subscription OnMessage<T>(string topic, Func<Change, T> handler, bool noSelf)
+            where T : struct =>
+            OnMessage(topic, handler, noSelf, Handlers.IsValueTask(typeof(T)) && HasJoinDefaults);
+
+        /// <summary>
         /// Calls a handler for each change, and reports a failed <c>ValueTask</c>. With
         /// <paramref name="sequential"/>, each call waits for the previous call's task.
         /// </summary>

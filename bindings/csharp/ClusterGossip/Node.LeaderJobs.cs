@@ -12,7 +12,7 @@ namespace ClusterGossip
         /// <remarks>
         /// Once the work has completed, the node releases the lease and campaigns again, also after
         /// a ban is lifted. An exception of the work is logged. It also ends the call, unless
-        /// <see cref="LeaderJobOptions.Retry"/> is set or the term was already lost.
+        /// <see cref="LeaderJobOptions.Retry"/> is on or the term was already lost.
         /// </remarks>
         /// <param name="name">The name of the election: 1 to 242 bytes of UTF-8.</param>
         /// <param name="work">Runs on the thread pool, and must observe its token.</param>
@@ -26,24 +26,14 @@ namespace ClusterGossip
             CancellationToken cancellationToken = default)
         {
             _ = work ?? throw new ArgumentNullException(nameof(work));
-            uint flags = options?.Retry == true ? Constants.JobRetry : 0u;
-            using Watch job = WatchJob(name, options, flags);
-            while (await NextTermAsync(job, null, cancellationToken).ConfigureAwait(false))
+            uint flags = options?.ExplicitRetry switch
             {
-                using Leadership lead = new Leadership(job, false, cancellationToken);
-                try
-                {
-                    await lead.RunAsync(work).ConfigureAwait(false);
-                }
-                catch (OperationCanceledException) when (lead.Token.IsCancellationRequested)
-                {
-                    // The work has stopped as it was asked to.
-                }
-                catch (Exception error) when (job.ReportFailure(error))
-                {
-                    // The library has logged it.
-                }
-            }
+                true => Constants.JobRetry,
+                false => (uint)Constants.JobNoRetry,
+                null => 0u,
+            };
+            await RunTermsAsync(WatchJob(name, options, flags), work, cancellationToken)
+                .ConfigureAwait(false);
         }
 
         /// <summary>Try-acquire: runs a function once if this node wins an election.</summary>
@@ -90,6 +80,39 @@ namespace ClusterGossip
         private Watch WatchJob(string name, LeaderJobOptions? options, uint flags) =>
             Watch.Job(this, name, options ?? new LeaderJobOptions(), flags);
 
+        /// <summary>Runs the work of each term, or of each slot, and then frees the job.</summary>
+        private static async Task RunTermsAsync(Watch watch,
+            Func<Leadership, CancellationToken, Task> work, CancellationToken cancellationToken)
+        {
+            using Watch job = watch;
+            while (await NextTermAsync(job, null, cancellationToken).ConfigureAwait(false))
+            {
+                using Leadership lead = new Leadership(job, false, cancellationToken);
+                try
+                {
+                    await lead.RunAsync(work).ConfigureAwait(false);
+                }
+                catch (Exception error) when (job.IsSchedule)
+                {
+                    // A run that is not reported counts as a success. No failure ends a schedule.
+                    job.ReportFailure(error);
+                }
+                catch (OperationCanceledException) when (lead.Token.IsCancellationRequested)
+                {
+                    // The work has stopped as it was asked to.
+                }
+                catch (Exception error) when (job.ReportFailure(error))
+                {
+                    // The library has logged it.
+                }
+                if (job.IsSchedule)
+                {
+                    // Records the slot now, because the next wait can fail before it does so.
+                    job.ReportDone();
+                }
+            }
+        }
+
         /// <summary>False if the job is over.</summary>
         private static async Task<bool> NextTermAsync(Watch job, TimeSpan? timeout,
             CancellationToken cancellationToken)
@@ -107,7 +130,7 @@ namespace ClusterGossip
             return job.Term != 0;
         }
 
-        /// <summary>Stops the jobs, and waits for their work within leave_timeout.</summary>
+        /// <summary>Stops the jobs, and waits for their work within its time limit.</summary>
         private Task StopJobsAsync(Deadline deadline, CancellationToken cancellationToken)
         {
             bool IsRunning(int waitMs) =>
@@ -120,10 +143,7 @@ namespace ClusterGossip
                 }
             }
             // Not on the thread pool, which the work needs in order to stop.
-            return IsRunning(0)
-                ? Task.Factory.StartNew(WaitForWork, CancellationToken.None,
-                    TaskCreationOptions.LongRunning, TaskScheduler.Default)
-                : Task.CompletedTask;
+            return IsRunning(0) ? Background.Block(WaitForWork) : Task.CompletedTask;
         }
     }
 }

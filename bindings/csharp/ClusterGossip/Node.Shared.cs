@@ -82,7 +82,8 @@ namespace ClusterGossip
 
         /// <summary>
         /// Reads a shared value as in <see cref="Entry.As{T}"/>. Returns the default if there is no
-        /// value, if the value does not fit the type, or if the node is not synced yet.
+        /// value, if the value does not fit the type, or if the node is not synced yet. At level 2
+        /// of <c>defaults</c>, text that spells a boolean or a number fits those types.
         /// </summary>
         /// <exception cref="NotSupportedException">The type is not registered.</exception>
         /// <exception cref="GossipKeyException">The key is not valid.</exception>
@@ -98,6 +99,13 @@ namespace ClusterGossip
             if (found[0].TryAs(out T value))
             {
                 return value;
+            }
+            const uint Parsed = Constants.GetShared | Constants.GetParsed;
+            if (found[0].Value is string
+                && TryCalls.gossip_get(this, null, key, Parsed, out var parsed) == 0
+                && parsed.Count == 1 && parsed[0].TryAs(out T spelled))
+            {
+                return spelled;
             }
             _ = TryCalls.gossip_shared_reject(this, key, found[0].Seq, typeof(T).Name);
             return defaultValue;

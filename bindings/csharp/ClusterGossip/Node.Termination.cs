@@ -1,6 +1,8 @@
 #if NET
 using System;
 using System.Runtime.InteropServices;
+using System.Threading;
+using ClusterGossip.Interop;
 
 namespace ClusterGossip
 {
@@ -9,15 +11,29 @@ namespace ClusterGossip
     {
         private PosixSignalRegistration[] terminations = Array.Empty<PosixSignalRegistration>();
 
-        private void LeaveOnTermination()
+        private void OnTermination(Action leave)
         {
             // After the handler, the runtime ends the program as it would without it.
-            Action<PosixSignalContext> leave = _ => Dispose();
             terminations = new[]
             {
-                PosixSignalRegistration.Create(PosixSignal.SIGTERM, leave),
-                PosixSignalRegistration.Create(PosixSignal.SIGINT, leave),
+                PosixSignalRegistration.Create(PosixSignal.SIGTERM, _ => leave()),
+                PosixSignalRegistration.Create(PosixSignal.SIGINT, _ => leave()),
             };
+        }
+
+        /// <summary>
+        /// Another handler may cancel the termination to drain a web server, whose requests still
+        /// read the node. A handler cannot know that, because their order is unspecified.
+        /// </summary>
+        private void LeaveButStayReadable()
+        {
+            resigning.Cancel();
+            // Ignore each status: the node may have ended already.
+            Native.gossip_abandon_leases(handle.Id);
+            Withdraw();
+            Native.gossip_leave(handle.Id, Timeout.Infinite);
+            // Saves the node's files, because the signal may skip the exit hook.
+            Native.gossip_leave_flush(handle.Id);
         }
 
         private void ForgetTermination()

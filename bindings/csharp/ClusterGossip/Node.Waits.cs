@@ -103,6 +103,7 @@ namespace ClusterGossip
             Deadline deadline = new Deadline(timeout);
             using IDisposable pause = ServingLoop.PauseCallers(false);
             resigning.Cancel();
+            await WithdrawAsync().ConfigureAwait(false);
             await StopJobsAsync(deadline, cancellationToken).ConfigureAwait(false);
             Calls.gossip_leave_nowait(this);
             try
@@ -115,6 +116,10 @@ namespace ClusterGossip
             catch (GossipException error)
                 when (error.Status == GossipStatus.Timeout || error.Status == GossipStatus.Left)
             {
+                if (error.Status == GossipStatus.Timeout)
+                {
+                    _ = TryCalls.gossip_leave_timed_out(this);
+                }
                 return false;
             }
         }

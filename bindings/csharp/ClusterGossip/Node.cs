@@ -69,7 +69,7 @@ namespace ClusterGossip
 #if NET
                 if (settings.LeaveOnTermination)
                 {
-                    LeaveOnTermination();
+                    OnTermination(Dispose);
                 }
 #endif
             }
@@ -246,7 +246,8 @@ namespace ClusterGossip
         /// afterwards, but not written.
         /// </summary>
         /// <remarks>
-        /// Message handlers, loops over listeners and this node's open requests first get
+        /// First the node withdraws its endpoints and waits for its jobs, for up to 25 s at level 2
+        /// of <c>defaults</c>. Message handlers, loops over listeners and open requests then get
         /// <c>leave_timeout</c> to finish, and can use the whole API meanwhile. A warning counts
         /// the messages that remain. The node does not wait for the handler or loop that calls it.
         /// </remarks>
@@ -262,8 +263,10 @@ namespace ClusterGossip
         {
             using IDisposable pause = ServingLoop.PauseCallers(true);
             resigning.Cancel();
+            Deadline deadline = new Deadline(timeout);
+            Withdraw();
             // One call, because nothing cancels it and leave_timeout bounds it.
-            int status = TryCalls.gossip_leave(this, new Deadline(timeout).LeftMs);
+            int status = TryCalls.gossip_leave(this, deadline.LeftMs);
             Errors.Check(status == (int)GossipStatus.Timeout ? 0 : status);
             return status == 0;
         }
@@ -375,6 +378,7 @@ namespace ClusterGossip
                     // Ignore the status: the node may have left already, be banned or have failed,
                     // or the exit hook has closed it first. Close it in all cases.
                     Native.gossip_abandon_leases(handle.Id);
+                    Withdraw();
                     Native.gossip_leave(handle.Id, Timeout.Infinite);
                 }
             }

@@ -65,7 +65,7 @@ namespace ClusterGossip
             loadFiles = other.loadFiles;
             Log = other.Log;
 #if NET
-            LeaveOnTermination = other.LeaveOnTermination;
+            ExplicitLeaveOnTermination = other.ExplicitLeaveOnTermination;
 #endif
         }
 
@@ -79,8 +79,15 @@ namespace ClusterGossip
         /// <summary>
         /// Whether the node leaves the cluster when SIGTERM or SIGINT (Ctrl-C) ends the program.
         /// Without it, the other members see a crash. A program with a host does not need this.
+        /// <see cref="Node.Join"/> turns it on, unless you set it to false.
         /// </summary>
-        public bool LeaveOnTermination { get; set; }
+        public bool LeaveOnTermination
+        {
+            get => ExplicitLeaveOnTermination ?? false;
+            set => ExplicitLeaveOnTermination = value;
+        }
+
+        internal bool? ExplicitLeaveOnTermination { get; private set; }
 #endif
 
 

@@ -37,6 +37,8 @@ namespace ClusterGossip.Tests
                     Thread.Sleep(Timeout.Infinite);
                     return 0;
 #if NET
+                case "service":
+                    return Serve(arguments[0], arguments[1]);
                 case "terminated":
                     new Node(new NodeSettings
                     {
@@ -81,6 +83,30 @@ namespace ClusterGossip.Tests
             }
         }
 
+#if NET
+        /// <summary>A service whose scheduled run lasts until after SIGTERM.</summary>
+        private static int Serve(string cluster, string mode)
+        {
+            using Node node = Node.Join(cluster,
+                new NodeSettings { Id = "child", Bind = "127.0.0.1:0" });
+            using var handler = PosixSignalRegistration.Create(PosixSignal.SIGTERM,
+                signal => signal.Cancel = mode == "drains");
+            node.Share("sale", true);
+            node.SharedValue("sale", 1);
+            node.RegisterService("web", "endpoint");
+            node.Schedule("job", "1s", async (run, token) =>
+            {
+                Console.WriteLine("running");
+                Fixture.Until("it is withdrawn", () => node.GetOwn("service:web") == null);
+                // Longer than leave_timeout.
+                await Task.Delay(2500, token);
+                Console.WriteLine("finished");
+            });
+            Fixture.Until("it has left", () => mode == "drains" && node.State == NodeState.Left);
+            return node.SharedValue("sale", false) && node.Service("orders").Pick() == "a" ? 0 : 1;
+        }
+
+#endif
         private static void Report(Action action)
         {
             try

@@ -67,6 +67,7 @@ namespace ClusterGossip.Interop
         {
             foreach (ulong id in Open.Keys)
             {
+                Native.gossip_withdraw(id);
                 Native.gossip_leave_flush(id);
                 Abandon(id);
             }

@@ -11,6 +11,12 @@ namespace ClusterGossip.Interop
         /// <summary>The term that the last wait has taken; 0 if the job is over.</summary>
         internal ulong Term { get; private set; }
 
+        internal bool IsSchedule { get; private set; }
+
+        /// <summary>The slot of a schedule's current run.</summary>
+        internal DateTimeOffset Slot =>
+            DateTimeOffset.FromUnixTimeMilliseconds(Calls.gossip_term_slot(handle.Id));
+
         /// <summary>Stands as a candidate.</summary>
         internal static Watch Leader(Node node, string name, int quorum, TimeSpan? lease) =>
             new Watch(node, Calls.gossip_watch_leader(node, name, quorum, lease))
@@ -21,6 +27,18 @@ namespace ClusterGossip.Interop
             new Watch(node,
                 Calls.gossip_watch_job(node, name, how.Quorum, how.Lease, how.Watchdog, flags))
             { takesTerms = true };
+
+        /// <summary>Campaigns for a schedule.</summary>
+        internal static Watch Schedule(
+            Node node, string name, string expression, GossipScheduleOptions how) =>
+            new Watch(node, Calls.gossip_watch_schedule(
+                node, name, expression, how.TimeZone ?? "", how.Timeout, how.Deadline))
+            { takesTerms = true, IsSchedule = true };
+
+        /// <summary>Ends a job without waiting. Does nothing if it has ended.</summary>
+        internal void Stop() => _ = Native.gossip_job_stop(handle.Id);
+
+        internal void ReportDone() => _ = Native.gossip_term_done(handle.Id, Term);
 
         /// <summary>Blocks until the term has ended. Any error ends the term too.</summary>
         internal void WaitEnd(ulong term) => _ = Native.gossip_term_wait_end(handle.Id, term, -1);
