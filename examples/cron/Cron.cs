@@ -2,7 +2,7 @@
 
 using System;
 using System.IO;
-using System.Threading;
+using System.Runtime.InteropServices;
 using System.Threading.Tasks;
 using ClusterGossip;
 
@@ -18,7 +18,15 @@ internal static class Cron
                 await File.AppendAllTextAsync(args[0], $"report in term {run.Term}\n", token);
             }
         });
-        // At SIGTERM or Ctrl-C, the node waits for a running report, and leaves.
-        await Task.Delay(Timeout.Infinite);
+
+        // At SIGTERM or Ctrl-C, the node waits for a running report, and leaves. This handler only
+        // replaces the exit status 143, which a supervisor may count as a failure.
+        var stop = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        using var terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, signal =>
+        {
+            signal.Cancel = true;
+            stop.TrySetResult();
+        });
+        await stop.Task;
     }
 }
