@@ -145,6 +145,8 @@ test("users' text stays text", async () => {
   for (const write of ["set", "share", "append"]) node[write](text, text);
   node.listen(text).on(() => {});
   campaign(node, text, { quorum: 2 });
+  node.registerService(text, text);
+  a.schedule(`${text}s`, "1h", () => {});
   for (const view of VIEWS) {
     await openList(`${view}?q=bold`);
     await lab.shows("td", String.raw`<b>bold</b>?#%/\u{202e}`);

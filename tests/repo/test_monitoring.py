@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import json
 import re
+import runpy
 import shutil
 import subprocess
 import sys
@@ -89,7 +90,8 @@ def findings(metrics):
 
 
 def promtool(*arguments, text=""):
-    done = subprocess.run([PROMTOOL, *arguments], input=text, capture_output=True, text=True)
+    command = [PROMTOOL, *arguments]
+    done = subprocess.run(command, input=text, capture_output=True, text=True, check=False)
     assert done.returncode == 0, done.stdout + done.stderr
 
 
@@ -97,7 +99,8 @@ def scraped(metrics, instance, fault=(None, None)):
     """Yields the series of a node. They are constant, except that of the fault."""
     # The .NET hosting package adds this gauge, and its tests check the name.
     metrics += "cluster_gossip_config_rejected_keys 0\n"
-    for name, labels, value in re.findall(r"^cluster_gossip_(\w+)({.*})? (\S+)$", metrics, re.M):
+    pattern = r"^cluster_gossip_(\w+)({.*})? (\S+)$"
+    for name, labels, value in re.findall(pattern, metrics, re.MULTILINE):
         yield {
             "series": f'cluster_gossip_{name}{{job="shop",instance="{instance}",{labels[1:-1]}}}',
             "values": fault[1] if name + labels == fault[0] else f"{value}+0x20",
@@ -219,7 +222,7 @@ def test_incident_raises_one_alert(
 ) -> None:
     faults, alert = INCIDENTS[incident]
     pattern = r"^cluster_gossip_((?:service_endpoints|schedule_).*) (\S+)$"
-    found = re.findall(pattern, findings, re.M)
+    found = re.findall(pattern, findings, re.MULTILINE)
     assert faults.keys() <= dict(found).keys()
     series = [
         {
@@ -254,12 +257,13 @@ def test_workers_behind_one_port_give_true_rates_and_lasting_alerts(tmp_path: Pa
     expect(tmp_path, series, {FIRING: alerts, f"group(abs({rate} - 2) < 0.01)": ["{}"]}, "15s")
 
 
-def test_documented_worker_label_matches_that_of_level_2(metrics: str) -> None:
+def test_documented_worker_label_matches_that_of_level_2(metrics: str, tmp_path: Path) -> None:
     from cluster_gossip import Node
 
-    [recipe] = re.findall(r"```python\n(.*?)```", (ROOT / "docs/metrics.md").read_text(), re.S)
-    names: dict = {}
-    exec(recipe, names)
+    page = (ROOT / "docs/metrics.md").read_text()
+    [recipe] = re.findall(r"```python\n(.*?)```", page, re.DOTALL)
+    (tmp_path / "recipe.py").write_text(recipe)
+    names = runpy.run_path(str(tmp_path / "recipe.py"))
     for level, render in [(1, names["worker_metrics"]), (2, Node.metrics_text)]:
         with Node(cluster="monitoring", bind="127.0.0.1:0", defaults=level) as node:
             text, label = render(node), f'worker="{node.address.rpartition(":")[2]}"'
