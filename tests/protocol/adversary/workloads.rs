@@ -49,6 +49,13 @@ fn all_workloads_keep_their_guarantees_together() {
     }));
 }
 
+#[test]
+fn each_due_slot_runs_or_is_merged_under_all_faults() {
+    let runs = reports(0..8, table::schedules);
+    let count: usize = runs.iter().map(|run| run.scheduled_runs).sum();
+    assert!(runs.len() == 1 || count > 4 * runs.len(), "only {count} runs of the schedule");
+}
+
 /// In this run, a member fetches the entries of a leaving writer that it has never listed.
 #[test]
 #[ignore = "slow"]

@@ -11,6 +11,7 @@ mod lost_hosts;
 mod proofs;
 mod registry;
 mod roster;
+mod schedules;
 mod shared;
 mod shared_file;
 mod topology;

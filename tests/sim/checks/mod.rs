@@ -22,6 +22,7 @@ mod oracle;
 pub mod progress;
 pub mod proofs;
 pub mod roster;
+pub mod schedules;
 mod seals;
 pub mod shared;
 pub mod subscriber;
@@ -36,7 +37,9 @@ use std::time::Duration;
 use cluster_gossip::config::settings::Settings;
 use cluster_gossip::model::LifeId;
 use cluster_gossip::model::event::kind;
-use cluster_gossip::model::keys::{journal_slot, key, lead_key, topic_key, voter_key};
+use cluster_gossip::model::keys::{
+    SCHEDULE_PREFIX, journal_slot, key, lead_key, topic_key, voter_key,
+};
 use cluster_gossip::store::entries::entry::EntryView;
 use cluster_gossip::store::events::Event;
 use cluster_gossip::store::events::queue::TakeError;
@@ -282,9 +285,11 @@ pub fn sizes(world: &World) -> Result<(), String> {
 
             let candidacy = |name| node.store.entry(&lead_key(name), nonce);
             let interest = |topic| node.store.entry(&topic_key(topic), nonce);
+            let jobs = [leases::JOB, schedules::NAME];
             entries
-                .chain(leases::ELECTIONS.into_iter().chain([leases::JOB]).filter_map(candidacy))
+                .chain(leases::ELECTIONS.into_iter().chain(jobs).filter_map(candidacy))
                 .chain([messages::ORDERED, messages::WORK].into_iter().filter_map(interest))
+                .chain(node.store.entry(&[SCHEDULE_PREFIX, schedules::NAME].concat(), nonce))
                 .chain((0..journals::KEEP).filter_map(slot))
                 .chain((journals::KEEP..).map_while(slot))
                 .filter(|e| !e.head().deleted)
@@ -297,7 +302,7 @@ pub fn sizes(world: &World) -> Result<(), String> {
         let is_listed = |life: LifeId| listed.iter().any(|member| member.life.nonce == life);
         let copies = keys.iter().flat_map(|key| node.store.shared_copies(key));
         let copies = copies.filter(|copy| is_listed(copy.head().life.nonce));
-        let voter_keys = [leases::AUTO, leases::JOB].map(voter_key);
+        let voter_keys = [leases::AUTO, leases::JOB, schedules::NAME].map(voter_key);
         let voter = |life| voter_keys.iter().filter_map(move |key| node.store.entry(key, life));
         let voters = listed.iter().flat_map(|member| voter(member.life.nonce));
         let copies = copies.chain(voters.filter(|entry| !entry.head().deleted));

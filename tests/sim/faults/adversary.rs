@@ -163,6 +163,8 @@ pub struct Report {
     pub survivors: usize,
     /// Number of terms with a fixed quorum.
     pub fixed_terms: usize,
+    /// Number of runs of the schedule.
+    pub scheduled_runs: usize,
     /// Terms with an automatic quorum that were checked, and those that a stated exception excused.
     pub auto_terms: [u64; 2],
     pub coverage: Coverage,
@@ -372,6 +374,7 @@ impl Run<'_> {
         let lineage = &self.world.leases.exceptions.lineage;
         self.report.auto_terms = [lineage.terms_checked, lineage.terms_excused];
         self.report.exclusions = self.workloads.exclusions;
+        self.report.scheduled_runs = self.workloads.scheduled_runs;
         self.report.survivors = members.iter().filter(|node| **node < self.how.members).count();
         self.report.fixed_terms = self.world.leases.terms(checks::leases::ELECTIONS[0]);
         self.report.trace = self.world.trace;

@@ -19,6 +19,7 @@ pub enum Counter {
     RosterDecisions,
     /// Shared values that changed their holder.
     InheritedValues,
+    ScheduledRuns,
     /// The cases of a progress check, and those that an excuse covered.
     Cases(Check),
     Excused(Excuse),
@@ -42,6 +43,7 @@ pub fn count(report: &Report) -> Counts {
         (Counter::ExcusedTerms, excused),
         (Counter::RosterDecisions, u64::from(report.exclusions > 0 && report.survivors > 0)),
         (Counter::InheritedValues, report.coverage.count("shared_inherited")),
+        (Counter::ScheduledRuns, report.scheduled_runs as u64),
     ];
     let cases = report.progress.cases.iter().map(|(check, n)| (Counter::Cases(*check), *n));
     let excuses = report.progress.excused.iter().map(|(excuse, n)| (Counter::Excused(*excuse), *n));
@@ -114,6 +116,9 @@ const fn cap(excuse: Excuse) -> Guard {
     };
     Guard::Cap { counter: Counter::Excused(excuse), whole: Counter::Cases(excuse.check()), share }
 }
+
+/// The schedule runs during the faults too, and not only once after them.
+pub(super) const SCHEDULES: &[Guard] = &[minimum(Counter::ScheduledRuns, 4.0)];
 
 /// Leaders change, and few terms escape the checks under an exception.
 pub(super) const TERMS: &[Guard] = &[

@@ -1,7 +1,8 @@
 //! The configurations that the search runs, and each one's share of the CPU time.
 
 use super::guards::{
-    ALL_FAULTS, Guard, INHERITANCE, JOINING, LATENCY, LEADERS, MESSAGES, ROLLOUT, ROSTER, TERMS,
+    ALL_FAULTS, Guard, INHERITANCE, JOINING, LATENCY, LEADERS, MESSAGES, ROLLOUT, ROSTER,
+    SCHEDULES, TERMS,
 };
 use crate::faults::adversary::Adversary;
 use crate::faults::{Fault, Workload};
@@ -35,11 +36,12 @@ const fn row(
 
 /// The columns are the name, the weight, the cost, the run and the guards.
 pub const TABLE: &[Configuration] = &[
-    row("workloads", 17, 2.0, workloads, &[TERMS, LEADERS, MESSAGES, JOINING, INHERITANCE]),
+    row("workloads", 15, 2.0, workloads, &[TERMS, LEADERS, MESSAGES, JOINING, INHERITANCE]),
     row("workloads-small", 4, 4.0, workloads_small, &[]),
-    row("elections", 12, 0.3, elections, &[TERMS, LEADERS]),
+    row("elections", 11, 0.3, elections, &[TERMS, LEADERS]),
     row("elections-links", 3, 0.1, elections_links, &[TERMS]),
     row("registry", 10, 0.4, registry, &[TERMS]),
+    row("schedules", 3, 0.3, schedules, &[SCHEDULES]),
     row("shared", 6, 0.3, shared, &[INHERITANCE]),
     row("rollouts", 2, 4.0, rollouts, &[ROLLOUT]),
     row("roster", 2, 0.2, roster, &[ROSTER]),
@@ -91,6 +93,10 @@ fn elections_links(_seed: u64) -> Adversary {
 pub fn registry(seed: u64) -> Adversary {
     let settings = vec![("registry".to_owned(), REGISTRY.to_owned())];
     Adversary { settings, ..short(5, &[Workload::Leases]) }.swarm(seed)
+}
+
+pub fn schedules(seed: u64) -> Adversary {
+    Adversary { time: 40 * SECOND, ..short(5, &[Workload::Schedules]) }.swarm(seed)
 }
 
 pub fn shared(seed: u64) -> Adversary {

@@ -17,6 +17,7 @@ use crate::checks;
 use crate::checks::durability::{Durability, PermanentBans};
 use crate::checks::messages::Messengers;
 use crate::checks::roster::{self, Hosts};
+use crate::checks::schedules::Schedulers;
 use crate::checks::shared::Sharers;
 use crate::run::{MS, SECOND};
 use crate::world::{Start, World};
@@ -41,6 +42,9 @@ pub enum Workload {
     Requests,
     /// After the faults, a member streams values to another, which measures their delay.
     Latency,
+    /// Members run a scheduled job that sometimes fails or hangs. It writes a shared value, which
+    /// the checks of [`Workload::Shared`] do not expect, so it is not part of [`Workload::ALL`].
+    Schedules,
 }
 
 impl Workload {
@@ -59,10 +63,11 @@ impl Workload {
         if text == "all" {
             return Ok(Workload::ALL.to_vec());
         }
+        let known = [&Workload::ALL[..], &[Workload::Schedules]].concat();
         let parse = |name: &str| {
             let is_named = |one: &Workload| format!("{one:?}").eq_ignore_ascii_case(name);
-            let unknown = || format!("unknown workload {name:?}; use all, or {:?}", Workload::ALL);
-            Workload::ALL.into_iter().find(is_named).ok_or_else(unknown)
+            let unknown = || format!("unknown workload {name:?}; use all, or {known:?}");
+            known.iter().copied().find(is_named).ok_or_else(unknown)
         };
         text.split(',').map(parse).collect()
     }
@@ -76,6 +81,9 @@ pub(super) struct Workloads {
     /// The members that call `run_if_elected` regularly, and the time of their next call.
     pub(super) job_callers: Vec<usize>,
     next_job: Time,
+    schedulers: Option<Schedulers>,
+    /// The number of runs of the schedule, once that workload has finished.
+    pub(super) scheduled_runs: usize,
     sharers: Option<Sharers>,
     /// Share of the new ids that get a `shared_file`.
     file_share: f64,
@@ -111,6 +119,8 @@ impl Workloads {
             fixed_candidates: Default::default(),
             job_callers: Vec::new(),
             next_job: world.now,
+            schedulers: has(Workload::Schedules).then(|| Schedulers::unreliable(0.15, 0.05)),
+            scheduled_runs: 0,
             sharers: has(Workload::Shared).then(Sharers::default),
             file_share: [0.0, 0.5, 1.0][world.rng.random_range(0..3)],
             sibling: None,
@@ -135,6 +145,7 @@ impl Run<'_> {
             self.campaign();
             self.call_job();
             self.poll_messages();
+            self.poll_schedule();
         }
         self.world.run(end.since(self.world.now));
     }
@@ -168,6 +179,14 @@ impl Run<'_> {
         }
         self.world.nodes[node].clock_rate = self.world.rng.random_range(0.995..1.005);
         node
+    }
+
+    fn poll_schedule(&mut self) {
+        if let Some(Err(why)) =
+            self.workloads.schedulers.as_mut().map(|it| it.poll(&mut self.world))
+        {
+            self.world.violations.push(format!("{why} (at {:.3} s)", self.world.seconds()));
+        }
     }
 
     /// Lets applications read the roster. Excluded ones leave, and a supervisor replaces them.
@@ -220,12 +239,16 @@ impl Run<'_> {
             self.await_recovered()?;
         }
         self.resign_all();
-        self.workloads = Workloads { exclusions: self.workloads.exclusions, ..Default::default() };
+        let scheduled_runs =
+            self.workloads.schedulers.take().map_or(0, |it| it.stop(&mut self.world));
+        let exclusions = self.workloads.exclusions;
+        self.workloads = Workloads { exclusions, scheduled_runs, ..Default::default() };
         Ok(())
     }
 
     fn await_recovered(&mut self) -> Result<(), String> {
         let deadline = self.world.now + AGREE_WITHIN;
+        self.workloads.schedulers.iter_mut().for_each(|apps| apps.recover(self.world.now));
         loop {
             self.advance(500 * MS);
             self.bury();
@@ -244,6 +267,9 @@ impl Run<'_> {
 
     fn check_recovered(&mut self) -> Result<(), String> {
         self.check_leaders()?;
+        if let Some(apps) = &self.workloads.schedulers {
+            apps.at_rest(&self.world)?;
+        }
         if let Some(apps) = &self.workloads.messengers {
             apps.at_rest(&self.world)?;
         }
