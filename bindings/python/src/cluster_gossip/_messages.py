@@ -16,6 +16,7 @@ from ._native import Key, Subscribe
 from ._open_node import OpenNode
 from ._records import Change, Entry, ReadValue, Value
 from ._requests import Request
+from ._threads import start_task
 from ._times import Seconds, milliseconds
 from ._watch import goal
 
@@ -96,7 +97,8 @@ class Messaging(OpenNode):
         """Like :meth:`on_request`, in a new task. Cancel the task to stop listening."""
         if not callable(handler):
             raise TypeError(f"the handler must be an async function, not {type(handler).__name__}")
-        loop, requests = asyncio.get_running_loop(), self.listen_async(topic, replies=True)
+        asyncio.get_running_loop()  # raises before the listener is announced
+        requests = self.listen_async(topic, replies=True)
 
         async def serve() -> None:
             async for request in requests:
@@ -109,7 +111,7 @@ class Messaging(OpenNode):
                             raise RuntimeError("the handler was cancelled")
                         answer(work.result())
 
-        task = loop.create_task(serve())
+        task = start_task(serve())
         task.add_done_callback(lambda _: requests.close())
         return task
 

@@ -65,11 +65,12 @@ def running_loop() -> asyncio.AbstractEventLoop | None:
         return None
 
 
-def start_task(work: Coroutine[Any, None, None]) -> None:
-    """Runs a coroutine in the current event loop until it returns."""
-    task = asyncio.ensure_future(work)
+def start_task(work: Coroutine[Any, None, None]) -> asyncio.Task[None]:
+    """Runs a coroutine in the current event loop, which alone would not keep its task alive."""
+    task = asyncio.create_task(work)
     _tasks.add(task)
     task.add_done_callback(_tasks.discard)
+    return task
 
 
 def start_thread(purpose: str, work: Callable[[], None]) -> None:
