@@ -164,18 +164,24 @@ groups:
         annotations:
           summary: "the service {{ $labels.service_name }} has no healthy endpoint"
           description: "Check its dependencies. `cluster-gossip services` shows the reasons."
+      # The last clause of these three is for flat names and OpenTelemetry, which have only totals.
       - alert: GossipEndpointUnhealthy
         expr: >-
           max by (job, service_name)
           (cluster_gossip_service_endpoints{state=~"failing|unresponsive"}) > 0
           and on (job, service_name) cluster_gossip_service_endpoints{state="healthy"} > 0
+          or max by (job) (cluster_gossip_service_endpoints_unhealthy) > 0
+          unless on (job) cluster_gossip_service_endpoints
         for: 30s
         labels: { severity: warning }
         annotations:
           summary: "an application of the service {{ $labels.service_name }} hangs or is failing"
           description: "`cluster-gossip services` names the member and the reason."
       - alert: GossipScheduleFailing
-        expr: max by (job, schedule) (cluster_gossip_schedule_failing) == 1
+        expr: >-
+          max by (job, schedule) (cluster_gossip_schedule_failing) == 1
+          or max by (job) (cluster_gossip_schedules_failing) > 0
+          unless on (job) cluster_gossip_schedule_failing
         for: 2m
         labels: { severity: critical }
         annotations:
@@ -185,6 +191,8 @@ groups:
         expr: >-
           max by (job, schedule) (cluster_gossip_schedule_overdue) == 1
           unless on (job, schedule) cluster_gossip_schedule_failing == 1
+          or max by (job) (cluster_gossip_schedules_overdue) > 0
+          unless on (job) (cluster_gossip_schedule_overdue or cluster_gossip_schedules_failing > 0)
         for: 2m
         labels: { severity: critical }
         annotations:
