@@ -1,58 +1,45 @@
 //! Appends a report to a file every second, on only one replica. See README.md.
-#![allow(clippy::disallowed_methods, reason = "an application may read the clock")]
 
 use std::error::Error;
 use std::fs::File;
 use std::io::Write;
-use std::time::{Duration, UNIX_EPOCH};
 
-use cluster_gossip::{Config, Event, EventKinds, JobOptions, Lead, Node};
+use cluster_gossip::{Node, ScheduleOptions};
 
-const INTERVAL_MS: u64 = 1000;
-
-/// Follows the wall clock, so that a new leader keeps the schedule.
-fn until_next_run() -> Duration {
-    let now = UNIX_EPOCH.elapsed().unwrap_or_default().as_millis() as u64;
-    Duration::from_millis(INTERVAL_MS - now % INTERVAL_MS)
-}
-
-fn schedule(node: &Node, lead: Lead<'_>, path: &str) -> Result<(), Box<dyn Error>> {
-    while !lead.wait_end(Some(until_next_run())) {
-        if !node.shared_value("reports/paused", false)? {
-            let mut file = File::options().append(true).create(true).open(path)?;
-            file.write_all(format!("report in term {}\n", lead.term()).as_bytes())?;
-        }
+fn report(node: &Node, path: &str, term: u64) -> Result<(), Box<dyn Error>> {
+    if !node.shared_value("reports/paused", false)? {
+        let mut file = File::options().append(true).create(true).open(path)?;
+        file.write_all(format!("report in term {term}\n").as_bytes())?;
     }
     Ok(())
 }
 
-/// Leaving ends the term, and waits for a running report.
 #[cfg(unix)]
 #[allow(unsafe_code, reason = "only libc can tell whether a signal is ignored")]
-fn leave_on_signals(node: Node) -> std::io::Result<()> {
+fn stop_signals() -> std::io::Result<signal_hook::iterator::Signals> {
     use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM};
 
-    let mut signals = signal_hook::iterator::Signals::new([SIGINT, SIGTERM])?;
     // SAFETY: this installs no handler. Under nohup, SIGHUP is already ignored and stays ignored.
-    if unsafe { libc::signal(SIGHUP, libc::SIG_IGN) } != libc::SIG_IGN {
-        signals.add_signal(SIGHUP)?;
-    }
-    std::thread::spawn(move || signals.forever().next().map(|_| node.leave(None)));
-    Ok(())
+    let is_ignored = unsafe { libc::signal(SIGHUP, libc::SIG_IGN) } == libc::SIG_IGN;
+    let hangup = (!is_ignored).then_some(SIGHUP);
+    signal_hook::iterator::Signals::new([SIGINT, SIGTERM].into_iter().chain(hangup))
 }
 
 fn main() -> Result<(), Box<dyn Error>> {
     let path = std::env::args().nth(1).ok_or("usage: cron FILE")?;
-    let node = Node::open(&Config::from_env()?)?;
-    let _warnings = node.on_change(EventKinds::WARNING, |event| {
-        if let Event::Warning(warning) = event {
-            eprintln!("{}", warning.message());
-        }
-    })?;
+    let node = Node::join("default")?;
     #[cfg(unix)]
-    leave_on_signals(node.clone())?;
+    let mut signals = stop_signals()?;
 
-    node.run_as_leader("reports", JobOptions::new().retry(), |lead| schedule(&node, lead, &path))?;
-    node.leave(None)?;
+    let reader = node.clone();
+    let _job = node.schedule("reports", "1s", ScheduleOptions::new(), move |run| {
+        report(&reader, &path, run.lead.term())
+    })?;
+
+    #[cfg(unix)]
+    signals.forever().next();
+    #[cfg(not(unix))]
+    std::io::stdin().read_line(&mut String::new())?;
+    node.leave(None)?; // waits for a running report
     Ok(())
 }

@@ -23,7 +23,7 @@ services:
         - import urllib.request as r; r.urlopen("http://127.0.0.1:8080/ready")
       interval: 5s
       start_period: 30s
-    stop_grace_period: 10s
+    stop_grace_period: 40s
     restart: unless-stopped
     read_only: true
 secrets:

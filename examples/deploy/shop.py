@@ -17,7 +17,8 @@ from http.server import BaseHTTPRequestHandler
 from socketserver import ThreadingTCPServer
 from typing import Any
 
-from cluster_gossip import Change, GossipError, Kind, Lead, Node, leave_on_signals
+import cluster_gossip
+from cluster_gossip import Change, GossipError, Kind, Lead, Node
 
 
 class Server(ThreadingTCPServer):
@@ -30,7 +31,8 @@ class Server(ThreadingTCPServer):
 
 def open_node() -> Node:
     try:
-        return Node.from_env()
+        # Only the readiness probe waits for the cluster. The liveness probe must pass meanwhile.
+        return cluster_gossip.join("shop", wait=False)
     except GossipError as error:
         sys.exit(f"shop: {error}")
 
@@ -45,10 +47,6 @@ def clean_up(lead: Lead) -> None:
     while not lead.wait_end(timeout=1):
         pass  # Do one short step of the work here.
     logging.getLogger("shop").info("the job stops")
-
-
-def run_job(node: Node) -> None:
-    node.run_as_leader("clean-up", clean_up, retry=True)
 
 
 def serve(node: Node, port: int) -> None:
@@ -77,13 +75,11 @@ def serve(node: Node, port: int) -> None:
 def main() -> None:
     # The first process of a container ignores SIGTERM unless it has a handler.
     signal.signal(signal.SIGTERM, lambda *_: sys.exit())
-    leave_on_signals()  # for SIGHUP
     logging.basicConfig(level=logging.INFO, format="%(levelname)s %(name)s: %(message)s")
     # The end of this block leaves the cluster.
     with open_node() as node:
-        node.log_to()
         node.on_change(log_member, kinds=Kind.MEMBERS, initial=True)
-        threading.Thread(target=run_job, args=[node], daemon=True).start()
+        threading.Thread(target=node.run_as_leader, args=["clean-up", clean_up], daemon=True).start()
         serve(node, int(os.environ.get("HTTP_PORT", "8080")))
 
 

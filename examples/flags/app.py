@@ -12,24 +12,23 @@ from contextlib import asynccontextmanager, suppress
 from dataclasses import dataclass
 from typing import Annotated
 
+import cluster_gossip
 import database
 import limiter
-import reports
 from cache import Cache
-from cluster_gossip import GossipError, Node, leave_on_signals
+from cluster_gossip import GossipError, Node, Run
 from fastapi import Body, Depends, FastAPI, Header, HTTPException, Path, Request
 from fastapi.responses import JSONResponse
 
 DEFAULT_FLAGS = {"sale": False}
 SHARED_FILE = os.getenv("CLUSTER_GOSSIP_SHARED_FILE", "flags.db")
 CACHE_TTL = float(os.getenv("CACHE_TTL", "60"))
+REPORT_SCHEDULE = os.getenv("REPORT_SCHEDULE", "10s")
 STARTUP_TIMEOUT = 15  # longer than bootstrap_timeout
 WRITE_TIMEOUT = 5
 RETRY = {"Retry-After": "1"}
 
 logger = logging.getLogger(__name__)
-# The server handles SIGTERM and Ctrl-C, but a closed terminal would kill a worker with SIGHUP.
-leave_on_signals()
 
 
 @dataclass
@@ -40,23 +39,25 @@ class Worker:
 
 @asynccontextmanager
 async def lifespan(app: FastAPI) -> AsyncIterator[dict[str, Worker]]:
+    async def write_report(run: Run) -> None:
+        if not await database.store_report(run.slot.timestamp(), node.id, run.term):
+            logger.warning("a newer leader has fenced off the report of term %d", run.term)
+
     await database.create_tables()
-    # The block ends after the worker's last request. The node then stops the scheduled job, saves
-    # the flags and leaves.
-    async with Node.from_env(shared_file=SHARED_FILE) as node:
-        node.log_to()
+    # A worker that fails to start would halt gunicorn, so an unsynced one answers 503 instead.
+    async with cluster_gossip.join("prices", wait=False, shared_file=SHARED_FILE) as node:
         for name, enabled in DEFAULT_FLAGS.items():
             node.share_default(f"flags/{name}", enabled)
         prices = Cache(node, "invalidate/prices", database.load_price, CACHE_TTL)
         listener = asyncio.create_task(prices.listen())
         counter = node.on_request_async(limiter.TOPIC, limiter.count)
-        scheduler = asyncio.create_task(reports.run(node))
+        node.schedule("reports", REPORT_SCHEDULE, write_report, timeout=60)
         # Until startup ends, requests go to the other workers or queue in the listen backlog.
         # The wait is bounded because uvicorn does not act on SIGTERM in the meantime.
         with suppress(TimeoutError):
             await node.wait_listening_async(STARTUP_TIMEOUT)
         yield {"worker": Worker(node, prices)}
-    await asyncio.gather(listener, counter, scheduler)
+    await asyncio.gather(listener, counter)
 
 
 async def synced_worker(request: Request) -> Worker:

@@ -3,17 +3,17 @@
 import os
 from contextlib import suppress
 
-from cluster_gossip import Node
+import cluster_gossip
 
-node: Node
+node: cluster_gossip.Node
 
 
 def join() -> None:
     global node
     # A reload replaces all workers at once, so shared values need a file to survive it.
-    node = Node.from_env(shared_file=os.getenv("CLUSTER_GOSSIP_SHARED_FILE", "shared.db"))
-    node.log_to()
-    # Longer than bootstrap_timeout (10 s), but shorter than gunicorn's worker timeout (30 s).
+    path = os.getenv("CLUSTER_GOSSIP_SHARED_FILE", "shared.db")
+    # An exception in a worker's boot would halt gunicorn, so an unsynced worker starts anyway.
+    node = cluster_gossip.join("shop", wait=False, shared_file=path)
     with suppress(TimeoutError):
         node.wait_synced(timeout=15)
 

@@ -6,9 +6,7 @@ from typing import Any
 def post_worker_init(worker: Any) -> None:
     # Imported here, so that SIGHUP loads new code, and gevent has patched the worker.
     import cluster
-    from cluster_gossip import leave_on_signals
 
-    leave_on_signals()  # for SIGHUP, which gunicorn handles only in its master process
     cluster.join()
     app = worker.wsgi
 

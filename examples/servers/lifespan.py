@@ -3,10 +3,6 @@
 from typing import Any
 
 import cluster
-from cluster_gossip import leave_on_signals
-
-# The server handles SIGTERM and Ctrl-C, but a closed terminal would kill a worker with SIGHUP.
-leave_on_signals()
 
 
 def with_node(app: Any) -> Any:

@@ -62,7 +62,6 @@ class Replica:
         folder.mkdir(exist_ok=True)
         environment = {
             **os.environ,
-            "CLUSTER_GOSSIP_CLUSTER": service.cluster,
             "CLUSTER_GOSSIP_BIND": service.ranges[number],
             "CLUSTER_GOSSIP_SEEDS": ",".join(service.ranges),
             "DATABASE": str(service.database),
@@ -71,7 +70,7 @@ class Replica:
             "RATE_LIMIT": str(RATE_LIMIT),
             "RATE_WINDOW": "86400",
             "RATE_TIMEOUT": "30",
-            "REPORT_INTERVAL": "0.2",
+            "REPORT_SCHEDULE": "1s",
             "PYTHONDONTWRITEBYTECODE": "1",
             **service.variables,
         }
@@ -127,7 +126,7 @@ class Service:
 
     def __init__(self, folder: Path) -> None:
         self.folder, self.database = folder, folder / "prices.db"
-        self.cluster = f"flags-{os.urandom(8).hex()}"
+        self.cluster = "prices"
         self.port = free_ports()
         ports = f"{self.port}-{self.port + 2 * WORKERS - 1}"
         self.ranges = [f"127.0.0.{number + 1}:{ports}" for number in range(MOST_REPLICAS)]
@@ -208,7 +207,7 @@ class Service:
     def check_job_history(self, log: str) -> None:
         with contextlib.closing(sqlite3.connect(self.database)) as connection:
             runs = connection.execute(
-                "SELECT term, worker FROM reports ORDER BY taken_at"
+                "SELECT term, worker FROM reports ORDER BY taken_at, term"
             ).fetchall()
         print(f"{len(runs)} reports in {len(set(runs))} terms")
         assert runs == sorted(runs), "terms never decrease"

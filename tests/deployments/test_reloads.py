@@ -117,7 +117,7 @@ class Witness:
 def witness():
     first = free_ports()
     ports = f"127.0.0.1:{first}-{first + 9}"
-    cluster = f"reloads-{os.urandom(8).hex()}"
+    cluster = "prices"
     with Node(cluster=cluster, bind=ports, weight=0) as node:
         made = Witness(node)
         made.env = {
@@ -180,7 +180,7 @@ def test_reference_service_in_gunicorn(witness, tmp_path):
         "DATABASE": str(tmp_path / "prices.db"),
         "RATE_LIMIT": str(10**9),
         "RATE_TIMEOUT": "30",
-        "REPORT_INTERVAL": "0.2",
+        "REPORT_SCHEDULE": "1s",
         "PYTHONPYCACHEPREFIX": str(tmp_path / "bytecode"),
     }
     with contextlib.ExitStack() as stack:

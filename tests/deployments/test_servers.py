@@ -9,6 +9,7 @@ import contextlib
 import http.client
 import json
 import os
+import re
 import shutil
 import signal
 import socket
@@ -66,6 +67,12 @@ class Cluster:
         self.recipes = folder / "recipes"
         shutil.copytree(RECIPES, self.recipes, ignore=shutil.ignore_patterns("*.db*"))
 
+    def name_cluster(self, name: str) -> None:
+        """Port ranges of concurrent tests can overlap, so each needs its own cluster."""
+        for file in "cluster.py", "asgi.py":
+            path = self.recipes / file
+            path.write_text(re.sub(r'join\("[\w-]+"', f'join("{name}"', path.read_text()))
+
     def running(self, command: str, output: BinaryIO | None = None, **settings: str) -> Process:
         # The workers skip those ports of the range that are in use.
         first = min(int(self.node.address.rpartition(":")[2]), 65000)
@@ -76,6 +83,7 @@ class Cluster:
             "state_file": str(self.folder / "state"),
             **settings,
         }
+        self.name_cluster(settings.pop("cluster"))
         variables = {f"CLUSTER_GOSSIP_{name.upper()}": value for name, value in settings.items()}
         # gunicorn makes its control socket in one of these folders.
         variables.update(HOME=str(self.folder), XDG_RUNTIME_DIR=str(self.folder))
@@ -213,7 +221,14 @@ def test_shared_value_survives_reload_and_restart(cluster: Cluster, server: str)
         assert cluster.banner() == (200, "before the restart")
 
 
-@pytest.mark.parametrize("server", ONE_OF_EACH)
+def test_lifespan_fails_with_the_reason_if_it_cannot_sync(cluster: Cluster, capfd) -> None:
+    seed = f"127.0.0.1:{free_ports()}"
+    with cluster.running("uvicorn --fd {fd} asgi:app", cluster="late-seed", seeds=seed) as program:
+        assert program.wait(LIMIT_SECONDS) != 0
+    assert re.search(rf"TimeoutError.*{seed}", capfd.readouterr().err)
+
+
+@pytest.mark.parametrize("server", ["gunicorn sync", "Django in gunicorn"])
 def test_worker_answers_503_until_it_is_synced(cluster: Cluster, server: str) -> None:
     seed = f"127.0.0.1:{free_ports()}"
     # One worker that is not its own seed can never bootstrap a cluster.

@@ -152,6 +152,10 @@ class Desk:
             (self.folder / file).write_text(page.blocks[file], encoding="utf-8")
         return page
 
+    def move_default_ports(self) -> None:
+        """Gives free ports to programs that call `join`, whose default ports no page spells out."""
+        self.env["CLUSTER_GOSSIP_BIND"] = f"127.0.0.1:{self.port}-{self.port + PORT_COUNT - 1}"
+
     def start(self, commands: str) -> Terminal:
         self.terminals.append(Terminal(commands, self.folder, self.env))
         return self.terminals[-1]

@@ -40,14 +40,14 @@ def logs_wrong_type(service: Service, name: str) -> None:
 
 
 def state(service: Service) -> None:
-    service.witness.set("service:orders", 80)
+    service.witness.set("region", 80)
     for name in "ab":
-        service.start(name, f"http://{name}")
-    service.prints("a", "b serves orders at http://b\n")
-    service.prints("b", "a serves orders at http://a\n")
+        service.start(name, f"zone-{name}")
+    service.prints("a", "b runs in zone-b\n")
+    service.prints("b", "a runs in zone-a\n")
     logs_wrong_type(service, "a")
-    service.witness.set("service:orders", "http://witness")
-    service.prints("a", "witness serves orders at http://witness\n")
+    service.witness.set("region", "north")
+    service.prints("a", "witness runs in north\n")
     service.terminate("b", signal.SIGINT)
     service.prints("a", "b is gone\n")
     service.terminate("a")
@@ -91,10 +91,10 @@ def cron(service: Service) -> None:
     # The output directory does not exist yet.
     until("both have failed", lambda: all("is retried" in service.output(it) for it in "ab"))
     assert all(service.output(it).count('"reports/paused" is ignored') == 1 for it in "ab")
+    until("check shows the failure", lambda: "schedule_failing" in service.check())
+    assert "shared_value" in service.check()
     (service.folder / "out").mkdir()
     first = until("the job runs", last_term)
-    until("check shows the failure", lambda: "job_failed" in service.check())
-    assert "shared_value" in service.check()
 
     service.terminate(until("the leader is known", lambda: service.witness.leader("reports")).id)
     until("the other replica takes over", lambda: last_term() > first)

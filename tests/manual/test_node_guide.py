@@ -12,7 +12,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from support.checkout import ROOT
-from support.ports import free_ports
+from support.ports import PORT_COUNT, free_ports
 from support.waiting import LIMIT_SECONDS, until
 from terminals import Desk
 
@@ -28,6 +28,9 @@ def desk(tmp_path):
     (tmp_path / "node_modules/cluster-gossip").symlink_to(ROOT)
     with contextlib.closing(Desk(tmp_path)) as opened:
         opened.env.update(PORT=str(free_ports()), HOST="127.0.0.1")
+        ports = f"127.0.0.1:{opened.port}-{opened.port + PORT_COUNT - 1}"
+        opened.env.update(CLUSTER_GOSSIP_BIND=ports, CLUSTER_GOSSIP_SEEDS=ports)
+        opened.env.update(CLUSTER_GOSSIP_SHARED_FILE="shared.db")
         opened.blocks = opened.open(PAGE).blocks | opened.open(REFERENCE).blocks
         yield opened
 
@@ -42,16 +45,16 @@ def request(desk, method="GET", path="/"):
 
 
 def settled(desk, count, sale, gone=()):
-    """Waits for a leader, the flag, and `count` replicas. Returns their process IDs."""
+    """Waits for an endpoint, the flag, and `count` replicas. Returns their process IDs."""
 
     def probe():
         with contextlib.suppress(ConnectionError):
             state = request(desk)
-            pids = state["replicas"]
+            pids = [int(name.rpartition("/")[2]) for name in state["members"]]
             is_complete = len(pids) == count and not set(pids) & set(gone)
-            return is_complete and "leader" in state and state["sale"] == sale and pids
+            return is_complete and state["endpoints"] and state["sale"] == sale and pids
 
-    return until(f"{count} replicas have a leader and sale={sale}", probe)
+    return until(f"{count} replicas have an endpoint and sale={sale}", probe)
 
 
 @pytest.mark.parametrize("name", [*PROGRAMS, *SLOW_PROGRAMS])
@@ -95,7 +98,7 @@ def test_service_survives_a_crash_and_a_restart_under_cluster(desk):
     until("all workers have the flag", lambda: all(request(desk)["sale"] for _ in range(9)))
 
     def leaders():
-        return [int(pid) for pid in re.findall(rb"(\d+) leads in term", primary.output)]
+        return [int(pid) for pid in re.findall(rb"(\d+) cleans up", primary.output)]
 
     crashed = until("a worker leads", leaders)[-1]
     os.kill(crashed, signal.SIGKILL)

@@ -149,6 +149,7 @@ def cases(programs):
 @pytest.fixture
 def desk(tmp_path):
     with contextlib.closing(Desk(tmp_path)) as opened:
+        opened.move_default_ports()
         yield opened
 
 
@@ -163,7 +164,7 @@ def built(page, language, file):
 def start_alice(desk, page):
     ((command, _),) = page.transcript("bob")
     alice = desk.start(command.replace("bob", "alice"))
-    alice.shows(["alice replies: hello, alice", "alice runs the job"])
+    alice.shows(["alice has 0.2"])
     return alice
 
 
@@ -196,7 +197,9 @@ def test_readme_c_program_joins_the_python_one(desk):
     program = desk.start(f"exec {command}")
     # It subscribes only after it has found a second member.
     program.prints("carol has 0.5")
-    with cluster_gossip.Node(id="dave", bind="127.0.0.1:0", seeds=f"127.0.0.1:{desk.port}") as dave:
+    program.prints("alice has 0.2")
+    seed = f"127.0.0.1:{desk.port}"
+    with cluster_gossip.Node(cluster="shop", id="dave", bind="127.0.0.1:0", seeds=seed) as dave:
         dave.set("load", 0.7)
         program.prints("dave has 0.7")
         until("carol's entry arrives", lambda: dave.get("carol", "load"))
@@ -299,23 +302,19 @@ def test_commands_of_each_language_build_its_program(desk, language, file):
 def test_two_hosts_meet_with_the_same_settings(desk):
     page = desk.open("docs/start.md")
     hosts = {"alice": "127.0.0.2", "bob": "127.0.0.3"}
-    call = page.blocks["hosts"].strip().replace("db1", hosts["alice"]).replace("db2", hosts["bob"])
-    generate = page.blocks["secret"] + "printenv CLUSTER_GOSSIP_SECRET"
-    desk.env["CLUSTER_GOSSIP_SECRET"] = run(f"sh -ec {shlex.quote(generate)}").strip()
+    seeds = page.blocks["hosts"].replace("db1", hosts["alice"]).replace("db2", hosts["bob"])
+    generate = page.blocks["secret"] + "printenv SECRET_KEY"
+    desk.env["SECRET_KEY"] = run(f"sh -ec {shlex.quote(generate)}").strip()
+    terminals = []
     for name, host in hosts.items():
-        here = call.replace('bind=":', f'bind="{host}:')
-        code, count = re.subn(r"Node\(.*?\)", here, page.blocks["hello.py"])
-        assert count == 1 and here != call
-        (desk.folder / "hello.py").write_text(code)
-        desk.begin(page, name)
+        desk.env["CLUSTER_GOSSIP_BIND"] = f"{host}:{desk.port}"
+        terminals.append(desk.start(f"{seeds}venv/bin/python hello.py {name}"))
+    for terminal in terminals:
+        terminal.shows([f"{name} says hello" for name in hosts], in_order=False)
+    del desk.env["CLUSTER_GOSSIP_BIND"]
     cli = f"venv/bin/cluster-gossip -a {hosts['alice']}:{desk.port}"
-    desk.start(f"{cli} check").ends()
-    del desk.env["CLUSTER_GOSSIP_SECRET"]
+    desk.start(f"{seeds}{cli} check").ends()
     assert desk.start(f"{cli} --timeout 2s get greeting").process.wait(LIMIT_SECONDS) == 3
-
-
-def test_settings_come_from_file_and_variables(desk):
-    desk.play(desk.open("docs/start.md"), "shop")
 
 
 def test_broadcast_reaches_early_and_late_subscribers(desk):
@@ -397,7 +396,7 @@ def test_rollout_of_the_election_program_keeps_a_leader(desk):
         running[name] = desk.start(f"exec venv/bin/python elect.py {name}")
         until(f"{name} has joined", lambda: member(name))
 
-    with cluster_gossip.Node(bind=ports, seeds=ports) as witness:
+    with cluster_gossip.Node(cluster="shop", bind=ports, seeds=ports) as witness:
         for name in "abc":
             start(name)
         until("a leader is elected", leaders)

@@ -21,6 +21,7 @@ def test_readme_installs_what_its_program_needs(tmp_path):
             desk.env.pop(name, None)
         # It shall show that nothing is missing, not give a fast library.
         desk.env.update(CARGO_PROFILE_RELEASE_LTO="off", CARGO_PROFILE_RELEASE_OPT_LEVEL="0")
+        desk.move_default_ports()
         page = desk.open("README.md")
         desk.start(page.blocks["install"]).ends(BUILD_SECONDS)
         play_readme(desk, page)

@@ -263,7 +263,8 @@ def readme_programs() -> List[str]:
 
 @pytest.mark.parametrize("number", range(len(readme_programs())))
 def test_program_of_the_readme_runs(number: int) -> None:
-    out = run(sys.executable, "-c", readme_programs()[number], env=environment(), timeout=PATIENCE)
+    env = environment(CLUSTER_GOSSIP_BIND="127.0.0.1:0")
+    out = run(sys.executable, "-c", readme_programs()[number], env=env, timeout=PATIENCE)
     assert "load" in out and "0.7" in out
 
 

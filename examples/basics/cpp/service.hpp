@@ -11,16 +11,6 @@ namespace service {
 
 namespace cg = cluster_gossip;
 
-inline void log_error(const std::exception_ptr &thrown) noexcept {
-    try {
-        std::rethrow_exception(thrown);
-    } catch (const std::exception &error) {
-        std::cerr << error.what() << '\n';
-    } catch (...) {
-        std::cerr << "unknown exception\n";
-    }
-}
-
 inline int fail(std::string_view message) {
     std::cerr << message << '\n';
     return 1;
@@ -38,18 +28,15 @@ inline sigset_t block_signals() {
     return signals;
 }
 
-// Opens a node, and calls `start`. After a signal, lets the handlers finish, closes the node, and
+// Joins, and calls `start`. After a signal, lets the handlers finish, closes the node, and
 // returns the exit status. Call it before you start any thread, so that all threads block signals.
 //
 // `start` returns its subscriptions, because a subscription ends with its object.
 template <class Start>
 int run(Start start) try {
     std::cout << std::unitbuf;
+    auto node = cg::node::join("default");
     const sigset_t signals = block_signals();
-    auto node = cg::node::open(cg::config::create().read_env());
-    const auto warnings =
-        node.subscribe(cg::filter(cg::event_kind::warning),
-                       [](const cg::event &event) noexcept { std::cerr << event.text() << '\n'; });
     // On its own thread, so that a signal also interrupts a wait in `start`.
     std::thread leaver([&] {
         int which = 0;

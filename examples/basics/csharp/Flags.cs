@@ -10,9 +10,8 @@ internal static class FlagsExample
 {
     private static async Task RunAsync(CancellationToken stopping)
     {
-        using Node node = Node.FromEnvironment();
-        node.Subscribe(new ChangeFilter { Kinds = ChangeKind.Warning },
-            warning => Console.Error.WriteLine(warning.Text));
+        var settings = new NodeSettings { LeaveOnTermination = false }; // Main handles signals.
+        await using Node node = await Node.JoinAsync("default", settings, stopping);
 
         void Show(Change change)
         {
@@ -21,8 +20,6 @@ internal static class FlagsExample
             Console.WriteLine(isOn ? "checkout is on" : "checkout is off");
         }
         node.ShareDefault("flags/checkout", false); // Never overwrites an operator's change.
-        // Until the node is synced, reads return the default.
-        await node.WaitSyncedAsync(cancellationToken: stopping);
         using var view = node.ViewShared("flags/", added: Show, changed: Show, removed: Show);
         await Task.Delay(Timeout.Infinite, stopping); // Your application runs here.
     }

@@ -14,9 +14,8 @@ internal static class MessagesExample
 
     private static async Task RunAsync(string text, CancellationToken stopping)
     {
-        using Node node = Node.FromEnvironment();
-        node.Subscribe(new ChangeFilter { Kinds = ChangeKind.Warning },
-            warning => Console.Error.WriteLine(warning.Text));
+        var settings = new NodeSettings { LeaveOnTermination = false }; // Main handles signals.
+        await using Node node = await Node.JoinAsync("default", settings, stopping);
 
         // No `using`: the handler must stay subscribed while the node finishes its backlog.
         node.OnMessage("news", OnNews);

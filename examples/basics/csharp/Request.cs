@@ -17,9 +17,8 @@ internal static class RequestExample
 
     private static async Task RunAsync(CancellationToken stopping)
     {
-        using Node node = Node.FromEnvironment();
-        node.Subscribe(new ChangeFilter { Kinds = ChangeKind.Warning },
-            warning => Console.Error.WriteLine(warning.Text));
+        var settings = new NodeSettings { LeaveOnTermination = false }; // Main handles signals.
+        await using Node node = await Node.JoinAsync("default", settings, stopping);
 
         // No `using`: the handler must stay subscribed while the node finishes its backlog.
         node.OnRequest("square", request => Square(request));

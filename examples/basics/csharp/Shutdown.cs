@@ -23,9 +23,8 @@ internal static class ShutdownExample
     {
         using StreamWriter file = File.AppendText(path);
         // The node is disposed first, because it waits for the handler, which still needs the file.
-        using Node node = Node.FromEnvironment();
-        node.Subscribe(new ChangeFilter { Kinds = ChangeKind.Warning },
-            warning => Console.Error.WriteLine(warning.Text));
+        var settings = new NodeSettings { LeaveOnTermination = false }; // Main handles signals.
+        await using Node node = await Node.JoinAsync("default", settings, stopping);
 
         // No `using`: the handler must stay subscribed while the node finishes its backlog.
         node.OnRequest("orders", request => SaveAsync(file, request));

@@ -1,4 +1,4 @@
-// Publishes this replica's URL, and follows the URLs of all replicas.
+// Publishes this replica's region, and follows the regions of all replicas.
 
 using System;
 using System.Runtime.InteropServices;
@@ -9,17 +9,16 @@ using ClusterGossip;
 internal static class StateExample
 {
     // An exception is logged, and the view continues.
-    private static void OnEndpoint(Change change) =>
-        Console.WriteLine($"{change.Member} serves orders at {change.As<string>()}");
+    private static void OnRegion(Change change) =>
+        Console.WriteLine($"{change.Member} runs in {change.As<string>()}");
 
-    private static async Task RunAsync(string url, CancellationToken stopping)
+    private static async Task RunAsync(string region, CancellationToken stopping)
     {
-        using Node node = Node.FromEnvironment();
-        node.Subscribe(new ChangeFilter { Kinds = ChangeKind.Warning },
-            warning => Console.Error.WriteLine(warning.Text));
+        var settings = new NodeSettings { LeaveOnTermination = false }; // Main handles signals.
+        await using Node node = await Node.JoinAsync("default", settings, stopping);
 
-        node.Set("service:orders", url); // Disappears when this process does.
-        using var view = node.View("service:orders", added: OnEndpoint, changed: OnEndpoint,
+        node.Set("region", region); // Disappears when this process does.
+        using var view = node.View("region", added: OnRegion, changed: OnRegion,
             removed: change => Console.WriteLine($"{change.Member} is gone"));
         await Task.Delay(Timeout.Infinite, stopping); // Your application runs here.
     }

@@ -1,12 +1,9 @@
 // Reads a feature flag, and reacts when it changes.
-import { leaveOnSignals, Node } from "cluster-gossip";
+import { join } from "cluster-gossip";
 
-leaveOnSignals();
-const node = new Node({}, { env: true });
-node.logTo(console);
+const node = await join("default");
 
 node.shareDefault("flags/checkout", false); // never overwrites an operator's change
-await node.waitSynced(); // until then, reads return the default
 
 node.view({ prefix: "flags/", shared: true }).on(() => {
   // A local read. It returns the default if the flag is missing or is not a boolean.

@@ -1,9 +1,7 @@
 // Sends a message to all replicas, and prints the messages that arrive.
-import { leaveOnSignals, Node } from "cluster-gossip";
+import { join } from "cluster-gossip";
 
-leaveOnSignals();
-const node = new Node({}, { env: true });
-node.logTo(console);
+const node = await join("default");
 
 // An exception is logged, and the listener continues.
 node.listen("news").on(({ gap, member, value }) => {

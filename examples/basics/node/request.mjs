@@ -1,9 +1,7 @@
 // Answers requests, and sends a request to any one replica.
-import { leaveOnSignals, Node } from "cluster-gossip";
+import { join } from "cluster-gossip";
 
-leaveOnSignals();
-const node = new Node({}, { env: true });
-node.logTo(console);
+const node = await join("default");
 
 // An exception fails this request, and the caller gets its text.
 node.onRequest("square", ({ value }) => {

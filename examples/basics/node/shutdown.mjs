@@ -1,14 +1,13 @@
 // Saves orders to a file, and finishes the accepted orders before it exits.
 import { open } from "node:fs/promises";
 import { setTimeout as sleep } from "node:timers/promises";
-import { Node } from "cluster-gossip";
+import { join } from "cluster-gossip";
 
 const stopping = new Promise((resolve) => {
   for (const name of ["SIGINT", "SIGTERM", "SIGHUP"]) process.on(name, resolve);
 });
 const file = await open(process.argv[2], "a");
-const node = new Node({}, { env: true });
-node.logTo(console);
+const node = await join("default");
 
 // An async handler serves one request at a time.
 node.onRequest("orders", async ({ value: order }) => {

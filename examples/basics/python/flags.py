@@ -3,7 +3,7 @@
 from contextlib import suppress
 from threading import Event
 
-from cluster_gossip import Change, Node, leave_on_signals
+from cluster_gossip import Change, join
 
 
 def show(_change: Change) -> None:
@@ -12,10 +12,7 @@ def show(_change: Change) -> None:
     print("checkout is", "on" if is_on else "off", flush=True)
 
 
-leave_on_signals()
-with Node.from_env() as node, suppress(KeyboardInterrupt):
-    node.log_to()
+with join("default") as node, suppress(KeyboardInterrupt):
     node.share_default("flags/checkout", value=False)  # never overwrites an operator's change
-    node.wait_synced()  # until then, reads return the default
     with node.view_shared("flags/", added=show, changed=show, removed=show):
         Event().wait()  # your application runs here

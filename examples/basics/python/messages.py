@@ -4,7 +4,7 @@ import sys
 from contextlib import suppress
 from threading import Event
 
-from cluster_gossip import Change, Node, leave_on_signals
+from cluster_gossip import Change, join
 
 
 def on_news(message: Change) -> None:
@@ -15,9 +15,7 @@ def on_news(message: Change) -> None:
         print(message.member, "says", message.as_type(str), flush=True)
 
 
-leave_on_signals()
-with Node.from_env() as node, suppress(KeyboardInterrupt):
-    node.log_to()
+with join("default") as node, suppress(KeyboardInterrupt):
     node.on_message("news", on_news)
     node.wait_listening()
     node.send("news", sys.argv[1])

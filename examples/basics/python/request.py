@@ -3,7 +3,7 @@
 from contextlib import suppress
 from threading import Event
 
-from cluster_gossip import Change, GossipError, Node, leave_on_signals
+from cluster_gossip import Change, GossipError, join
 
 
 def square(request: Change) -> int:
@@ -11,9 +11,7 @@ def square(request: Change) -> int:
     return request.as_type(int) ** 2
 
 
-leave_on_signals()
-with Node.from_env() as node, suppress(KeyboardInterrupt):
-    node.log_to()
+with join("default") as node, suppress(KeyboardInterrupt):
     node.on_request("square", square)
     node.wait_listening()
     try:

@@ -6,7 +6,7 @@ import sys
 from pathlib import Path
 from typing import TextIO
 
-from cluster_gossip import Change, Node
+from cluster_gossip import Change, join
 
 
 async def serve(file: TextIO) -> None:
@@ -22,8 +22,7 @@ async def serve(file: TextIO) -> None:
         if signal.getsignal(number) != signal.SIG_IGN:  # SIGHUP is ignored under nohup
             asyncio.get_running_loop().add_signal_handler(number, stopping.set)
 
-    async with Node.from_env() as node:
-        node.log_to()
+    async with join("default") as node:
         node.on_request_async("orders", save)
         print("ready", flush=True)
         await stopping.wait()

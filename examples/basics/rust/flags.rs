@@ -16,7 +16,6 @@ fn show(node: &Node) {
 fn main() -> service::Result<()> {
     service::run(|node| {
         node.share_default("flags/checkout", false)?; // never overwrites an operator's change
-        node.wait_synced(None)?; // until then, reads return the default
         let reader = node.clone();
         node.view_shared("flags/").on_change(move |_| show(&reader))
     })

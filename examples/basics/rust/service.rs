@@ -2,21 +2,16 @@
 
 use std::error::Error;
 
-use cluster_gossip::{Config, ErrorKind, Event, EventKinds, Node};
+use cluster_gossip::{ErrorKind, Node};
 
 pub(crate) type Result<T> = std::result::Result<T, Box<dyn Error>>;
 
-/// Opens a node, and calls `start`. After a signal, lets the handlers finish and closes the node.
+/// Joins, and calls `start`. After a signal, lets the handlers finish and closes the node.
 ///
 /// `start` returns its subscriptions, because a subscription ends when it is dropped.
 pub(crate) fn run<T>(start: impl FnOnce(&Node) -> cluster_gossip::Result<T>) -> Result<()> {
+    let node = Node::join("default")?;
     let wait_for_signal = catch_signals()?;
-    let node = Node::open(&Config::from_env()?)?;
-    let _warnings = node.on_change(EventKinds::WARNING, |event| {
-        if let Event::Warning(warning) = event {
-            eprintln!("{}", warning.message());
-        }
-    })?;
     // On its own thread, so that a signal also interrupts a wait in `start`.
     let leaving = node.clone();
     let leaver = std::thread::spawn(move || {

@@ -13,7 +13,7 @@ spec:
       # `app` puts the agent behind the headless Service and inside the NetworkPolicy.
       labels: {app: shop, component: agent}
     spec:
-      terminationGracePeriodSeconds: 30
+      terminationGracePeriodSeconds: 40
       # Kubernetes' Service variables could be mistaken for settings.
       enableServiceLinks: false
       securityContext:

@@ -12,7 +12,7 @@ spec:
     metadata:
       labels: {app: shop, component: service}
     spec:
-      terminationGracePeriodSeconds: 30
+      terminationGracePeriodSeconds: 40
       # Spreads the pods, so that a lost node takes few of them.
       topologySpreadConstraints:
         - maxSkew: 1

@@ -18,7 +18,7 @@ spec:
         config.linkerd.io/skip-inbound-ports: "4711"
         config.linkerd.io/skip-outbound-ports: "4711"
     spec:
-      terminationGracePeriodSeconds: 30
+      terminationGracePeriodSeconds: 40
       # Spreads the pods, so that a lost node takes few of them.
       topologySpreadConstraints:
         - maxSkew: 1

@@ -11,7 +11,7 @@ spec:
     metadata:
       labels: {app: shop}
     spec:
-      terminationGracePeriodSeconds: 30
+      terminationGracePeriodSeconds: 40
       # Spreads the pods, so that a lost node takes few of them.
       topologySpreadConstraints:
         - maxSkew: 1

@@ -85,6 +85,23 @@ def deployments() -> list[Step]:
             f"{DOCS} {NODE} examples/ tests/golden/",
         ),
         python("servers", f"{test}servers.py", "build", "app-servers", "examples/"),
+        *shards(
+            2,
+            python(
+                "services",
+                f"{test}services.py",
+                "build-cli build-go build-releases",
+                "app-servers go node namespaces",
+                f"tests/deployments/services/ {GO} {NODE}",
+            ),
+        ),
+        python(
+            "service-pages",
+            "tests/manual/test_service_pages.py",
+            "build",
+            "app-servers",
+            "README.md docs/services.md",
+        ),
         python("flags-service", f"{test}flags_service.py", "build", "app-servers", "examples/"),
         python(
             "reloads", f"{test}reloads.py", "build", "app-servers node pm2", f"{NODE} examples/"

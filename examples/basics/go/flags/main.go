@@ -28,20 +28,14 @@ func showFlag(node *cg.Node) {
 }
 
 func run(ctx context.Context) error {
-	node, err := cg.OpenEnv()
+	node, err := cg.Join(ctx, "default")
 	if err != nil {
 		return err
 	}
 	defer node.Close()
-	if err := node.LogTo(context.Background(), slog.Default()); err != nil {
-		return err
-	}
 
 	// A default never overwrites an operator's change.
 	if _, err := node.ShareDefault("flags/checkout", cg.Bool(false)); err != nil {
-		return err
-	}
-	if err := node.WaitSynced(ctx); err != nil { // Until then, reads return the default.
 		return err
 	}
 	show := func(cg.Change) { showFlag(node) }

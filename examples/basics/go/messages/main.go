@@ -33,14 +33,11 @@ func printNews(news *cg.Subscription) {
 }
 
 func run(ctx context.Context, text string) error {
-	node, err := cg.OpenEnv()
+	node, err := cg.Join(ctx, "default")
 	if err != nil {
 		return err
 	}
 	defer node.Close()
-	if err := node.LogTo(context.Background(), slog.Default()); err != nil {
-		return err
-	}
 
 	news, err := node.Listen("news", cg.ListenOptions{})
 	if err != nil {

@@ -18,7 +18,7 @@ import (
 func square(request cg.Change) (cg.Value, error) {
 	number, err := cg.As[int32](request.Value)
 	if err != nil {
-		return nil, err // An error fails this request, and the caller gets its text.
+		return nil, err // An error or a panic fails this request, and the caller gets its text.
 	}
 	return cg.Int(number) * cg.Int(number), nil
 }
@@ -35,18 +35,14 @@ func ask(ctx context.Context, node *cg.Node) {
 }
 
 func run(ctx context.Context) error {
-	node, err := cg.OpenEnv()
+	node, err := cg.Join(ctx, "default")
 	if err != nil {
 		return err
 	}
 	defer node.Close()
-	if err := node.LogTo(context.Background(), slog.Default()); err != nil {
-		return err
-	}
 
-	handler := cg.RecoverPanics(square) // A panic fails the request, and not the process.
 	// Without the signal's context, the handler finishes its backlog while the node closes.
-	if err := node.OnRequest(context.Background(), "square", handler); err != nil {
+	if err := node.OnRequest(context.Background(), "square", square); err != nil {
 		return err
 	}
 	if err := node.WaitListening(ctx); err != nil {

@@ -3,9 +3,9 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log"
-	"log/slog"
 	"os"
 	"os/signal"
 	"syscall"
@@ -35,19 +35,14 @@ func run(ctx context.Context, path string) error {
 	defer file.Close()
 
 	// The node closes first, because it waits for the handler, which still needs the file.
-	node, err := cg.OpenEnv()
+	node, err := cg.Join(ctx, "default")
 	if err != nil {
 		return err
 	}
 	defer node.Close()
-	if err := node.LogTo(context.Background(), slog.Default()); err != nil {
-		return err
-	}
 
 	// Without the signal's context, the handler finishes its backlog while the node closes.
-	handler := cg.RecoverPanics(func(request cg.Change) (cg.Value, error) {
-		return save(file, request)
-	})
+	handler := func(request cg.Change) (cg.Value, error) { return save(file, request) }
 	if err := node.OnRequest(context.Background(), "orders", handler); err != nil {
 		return err
 	}
@@ -66,7 +61,7 @@ func main() {
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), signals...)
 	defer stop()
-	if err := run(ctx, os.Args[1]); err != nil {
+	if err := run(ctx, os.Args[1]); err != nil && !errors.Is(err, context.Canceled) {
 		log.Fatal(err)
 	}
 	fmt.Println("stopped")

@@ -1,8 +1,9 @@
-// Command state publishes this replica's URL, and follows the URLs of all replicas.
+// Command state publishes this replica's region, and follows the regions of all replicas.
 package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log"
 	"log/slog"
@@ -13,32 +14,29 @@ import (
 	cg "github.com/cluster-gossip/cluster-gossip/bindings/go"
 )
 
-func onEndpoint(change cg.Change) {
-	url, err := cg.As[string](change.Value)
+func onRegion(change cg.Change) {
+	region, err := cg.As[string](change.Value)
 	if err != nil {
-		slog.Warn("ignoring a URL", "member", change.Member, "error", err)
+		slog.Warn("ignoring a region", "member", change.Member, "error", err)
 		return
 	}
-	fmt.Println(change.Member, "serves orders at", url)
+	fmt.Println(change.Member, "runs in", region)
 }
 
-func run(ctx context.Context, url string) error {
-	node, err := cg.OpenEnv()
+func run(ctx context.Context, region string) error {
+	node, err := cg.Join(ctx, "default")
 	if err != nil {
 		return err
 	}
 	defer node.Close()
-	if err := node.LogTo(context.Background(), slog.Default()); err != nil {
-		return err
-	}
 
 	// The entry disappears when this process does.
-	if _, err := node.Set("service:orders", cg.Text(url)); err != nil {
+	if _, err := node.Set("region", cg.Text(region)); err != nil {
 		return err
 	}
-	view, err := node.View("service:orders", cg.ViewHandlers{
-		Added:   onEndpoint,
-		Changed: onEndpoint,
+	view, err := node.View("region", cg.ViewHandlers{
+		Added:   onRegion,
+		Changed: onRegion,
 		Removed: func(change cg.Change) { fmt.Println(change.Member, "is gone") },
 	})
 	if err != nil {
@@ -51,7 +49,7 @@ func run(ctx context.Context, url string) error {
 
 func main() {
 	if len(os.Args) != 2 {
-		log.Fatal("usage: state URL")
+		log.Fatal("usage: state REGION")
 	}
 	signals := []os.Signal{os.Interrupt, syscall.SIGTERM}
 	if !signal.Ignored(syscall.SIGHUP) { // It is ignored under nohup.
@@ -59,7 +57,7 @@ func main() {
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), signals...)
 	defer stop()
-	if err := run(ctx, os.Args[1]); err != nil {
+	if err := run(ctx, os.Args[1]); err != nil && !errors.Is(err, context.Canceled) {
 		log.Fatal(err)
 	}
 }
