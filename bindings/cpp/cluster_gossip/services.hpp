@@ -101,7 +101,7 @@ public:
         if (!made) return made.error();
         return registration(*made, std::move(check));
     }
-    /// Returns the named service, which need not have an endpoint yet. Errors come from its methods.
+    /// Returns the named service, which need not have an endpoint yet. Only its methods can fail.
     cluster_gossip::service service(std::string_view name) const { return {self(), name}; }
     /// Begins an orderly shutdown. Call it after SIGTERM, before you close your servers, but not in
     /// a signal handler. Withdraws all endpoints, and waits up to 1 s until clients have stopped

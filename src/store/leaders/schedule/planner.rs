@@ -13,8 +13,8 @@ use crate::wire::schedule::ScheduleRecord;
 const RETRY_DELAYS: Backoff = Backoff::new(Duration::from_secs(1)).up_to(Duration::from_secs(300));
 
 /// How far a record may be ahead of the leader's clock. Within this bound the leader waits, so that
-/// clock skew repeats no slot. Beyond it, one of the clocks is wrong, and waiting could stop the job
-/// for years.
+/// clock skew repeats no slot. Beyond it, one of the clocks is wrong, and waiting could stop the
+/// job for years.
 const CLOCK_TOLERANCE_MS: i64 = 3_600_000;
 
 /// A schedule as one node has registered it.
