@@ -11,6 +11,16 @@ namespace service {
 
 namespace cg = cluster_gossip;
 
+inline void log_error(const std::exception_ptr &thrown) noexcept {
+    try {
+        std::rethrow_exception(thrown);
+    } catch (const std::exception &error) {
+        std::cerr << error.what() << '\n';
+    } catch (...) {
+        std::cerr << "unknown exception\n";
+    }
+}
+
 inline int fail(std::string_view message) {
     std::cerr << message << '\n';
     return 1;
