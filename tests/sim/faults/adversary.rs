@@ -174,6 +174,9 @@ pub struct Report {
 
 /// Runs the scenario. An error begins with the name of the check that failed.
 pub fn run(seed: u64, adversary: &Adversary) -> Result<Report, String> {
+    if adversary.workloads.contains(&Workload::Dns) {
+        return super::dns::run(seed, super::dns::Incident::of(seed));
+    }
     Run::new(seed, adversary).whole()
 }
 

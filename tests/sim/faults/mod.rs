@@ -2,6 +2,7 @@
 
 pub mod adversary;
 mod answers;
+pub mod dns;
 mod fault;
 pub mod forge;
 pub mod forged_messages;

@@ -40,7 +40,8 @@ pub const TABLE: &[Configuration] = &[
     row("workloads-small", 4, 4.0, workloads_small, &[]),
     row("elections", 11, 0.3, elections, &[TERMS, LEADERS]),
     row("elections-links", 3, 0.1, elections_links, &[TERMS]),
-    row("registry", 10, 0.4, registry, &[TERMS]),
+    row("registry", 8, 0.4, registry, &[TERMS]),
+    row("dns", 2, 0.2, dns, &[]),
     row("schedules", 3, 0.3, schedules, &[SCHEDULES]),
     row("shared", 6, 0.3, shared, &[INHERITANCE]),
     row("rollouts", 2, 4.0, rollouts, &[ROLLOUT]),
@@ -93,6 +94,11 @@ fn elections_links(_seed: u64) -> Adversary {
 pub fn registry(seed: u64) -> Adversary {
     let settings = vec![("registry".to_owned(), REGISTRY.to_owned())];
     Adversary { settings, ..short(5, &[Workload::Leases]) }.swarm(seed)
+}
+
+/// Elections with caching name servers. The seed draws the incident and the size of the cluster.
+fn dns(_seed: u64) -> Adversary {
+    short(3, &[Workload::Dns])
 }
 
 pub fn schedules(seed: u64) -> Adversary {

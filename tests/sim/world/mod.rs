@@ -40,7 +40,7 @@ use process::SOCKET_BUFFER;
 pub use process::{Disk, SimNode, Start};
 pub use proxy::{Carries, Proxy};
 pub use regions::Regions;
-pub use registry::{REGISTRY, Registry};
+pub use registry::{NameServer, REGISTRY, Registry};
 pub use wiretap::Sent;
 
 use crate::checks::{self, Oracle, Seals};
@@ -306,7 +306,7 @@ impl World {
     fn look_up(&mut self, node: usize, out: &mut Outgoing) {
         for seed in out.resolve.drain(..) {
             let result = match seed.as_str() {
-                REGISTRY => self.registered_addresses(node),
+                REGISTRY => self.registered_addresses(node).map(|(addresses, _)| addresses),
                 _ => self.dns.resolve(&seed),
             };
             let at = self.lookup_end();

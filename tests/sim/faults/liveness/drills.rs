@@ -118,7 +118,11 @@ impl Run<'_> {
                     let has_messages = self.workloads.messengers.is_some();
                     drills.push(Drill::DisturbStream(StreamDrill::draw(rng, has_messages)));
                 }
-                Workload::Shared | Workload::Roster | Workload::Bans | Workload::Schedules => {}
+                Workload::Shared
+                | Workload::Roster
+                | Workload::Bans
+                | Workload::Schedules
+                | Workload::Dns => {}
             }
         }
         let has_registry = self.world.nodes.iter().all(|node| node.settings.has_registry());

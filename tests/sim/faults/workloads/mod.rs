@@ -45,6 +45,8 @@ pub enum Workload {
     /// Members run a scheduled job that sometimes fails or hangs. It writes a shared value, which
     /// the checks of [`Workload::Shared`] do not expect, so it is not part of [`Workload::ALL`].
     Schedules,
+    /// An election goes through one [incident of DNS](super::dns), instead of the usual faults.
+    Dns,
 }
 
 impl Workload {
@@ -63,7 +65,7 @@ impl Workload {
         if text == "all" {
             return Ok(Workload::ALL.to_vec());
         }
-        let known = [&Workload::ALL[..], &[Workload::Schedules]].concat();
+        let known = [&Workload::ALL[..], &[Workload::Schedules, Workload::Dns]].concat();
         let parse = |name: &str| {
             let is_named = |one: &Workload| format!("{one:?}").eq_ignore_ascii_case(name);
             let unknown = || format!("unknown workload {name:?}; use all, or {known:?}");
