@@ -17,6 +17,10 @@ pub const JOIN_LEVEL: usize = 2;
 pub enum Behavior {
     PortRange,
     StrictBootstrap,
+    HostBootstrap,
+    AwaitedContact,
+    StrictRegistry,
+    HostsFileFirst,
     RequiredEncryption,
     RequiredSecret,
     JobRetry,
@@ -60,6 +64,38 @@ pub const CHANGES: &[Change] = &[
             "Bootstrap while a seed is silent",
             "Strict only with `registry` or an explicit `bootstrap_timeout`",
             "Always strict",
+        ],
+    ),
+    level_2(
+        Behavior::HostBootstrap,
+        [
+            "Several workers on a host that is not a seed cannot reach the seeds",
+            "They bootstrap a cluster after `bootstrap_timeout`",
+            "They keep waiting, as a single node does",
+        ],
+    ),
+    level_2(
+        Behavior::AwaitedContact,
+        [
+            "The registry lists only the starting node",
+            "It bootstraps a cluster at once",
+            "It first waits 2 s to be contacted, because the answer may be cached",
+        ],
+    ),
+    level_2(
+        Behavior::StrictRegistry,
+        [
+            "The registry gives no current answer",
+            "A leader continues",
+            "A leader stops if a member is silent too. No term starts without a majority.",
+        ],
+    ),
+    level_2(
+        Behavior::HostsFileFirst,
+        [
+            "The registry's name is in both DNS and `/etc/hosts`",
+            "DNS counts",
+            "`/etc/hosts` counts",
         ],
     ),
     level_2(

@@ -10,6 +10,10 @@ impl Settings {
         !self.registry.is_empty()
     }
 
+    pub(crate) fn is_registry_a_file(&self) -> bool {
+        matches!(SeedSource::parse(&self.registry), Ok(SeedSource::File(_)))
+    }
+
     /// The seeds, followed by the registry unless it is one of them.
     pub fn seed_names(&self) -> impl Iterator<Item = &String> {
         let is_extra = self.has_registry() && !self.seeds.contains(&self.registry);

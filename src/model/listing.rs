@@ -21,6 +21,11 @@ impl Endpoint {
         self.address.ip() == member.ip() && self.last_port.is_none_or(has_port)
     }
 
+    /// Whether a text is this endpoint as it is displayed, or its IP address.
+    pub fn is_named(&self, text: &str) -> bool {
+        text == self.to_string() || text.parse() == Ok(self.address.ip())
+    }
+
     fn lowest(ip: IpAddr) -> Endpoint {
         Endpoint { address: SocketAddr::new(ip, 0), last_port: None }
     }
@@ -46,6 +51,9 @@ pub struct Listing {
 }
 
 impl Listing {
+    /// The TTL of a source that states none. It is the default of CoreDNS.
+    pub(crate) const TTL_ASSUMED: Duration = Duration::from_secs(5);
+
     /// The endpoints that list a member with this address.
     pub fn covering(&self, member: SocketAddr) -> impl Iterator<Item = &Endpoint> {
         self.endpoints

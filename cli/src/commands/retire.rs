@@ -1,5 +1,7 @@
 //! `retire`: counts dead members as having left, without banning their IDs.
 
+use std::net::{IpAddr, SocketAddr};
+
 use clap::Args;
 use cluster_gossip::{Holders, MemberStatus, Node};
 use serde_json::json;
@@ -14,12 +16,18 @@ use crate::session::access::{transient_member, witness};
 /// The members of `retire`.
 #[derive(Args, Debug)]
 pub struct Lost {
-    /// Name, id or short id of a dead member.
+    /// Name, id or short id of a dead member, or an address that the registry still lists.
     #[arg(value_name = "MEMBER", required = true)]
     pub members: Vec<String>,
     /// Treat each MEMBER as a full id, even if the member list no longer has it.
     #[arg(long)]
     pub exact_id: bool,
+}
+
+/// Whether a text is an IP address, alone or with a port or port range.
+fn is_address(text: &str) -> bool {
+    let first = text.split_once('-').map_or(text, |(first, _last_port)| first);
+    text.parse::<IpAddr>().is_ok() || first.parse::<SocketAddr>().is_ok()
 }
 
 /// Releases before 0.3.0 acknowledge the request like any other entry, but do not act on it.
@@ -47,6 +55,7 @@ pub fn run(options: &Options, out: &mut Output, lost: &Lost) -> Outcome {
     drop(observer);
     let resolve = |text: &String| match lost.exact_id {
         true => Ok(text.clone()),
+        false if is_address(text) => Ok(directory.resolve_dead(text).unwrap_or(text.clone())),
         false => directory.resolve_dead(text),
     };
     let ids: Vec<String> = lost.members.iter().map(resolve).collect::<Outcome<_>>()?;
@@ -56,6 +65,7 @@ pub fn run(options: &Options, out: &mut Output, lost: &Lost) -> Outcome {
     node.leave(None)?;
     let line = |id: &String| match directory.has(id) {
         true => format!("{} is retired", directory.label(id)),
+        false if is_address(id) => format!("elections no longer wait for the listed address {id}"),
         false => format!(
             "{} is not in the member list; any election that waited for this id has retired it",
             directory.label(id)

@@ -30,7 +30,11 @@ impl Engine {
     pub(super) fn on_registry_timeout(&mut self) {
         let demand = self.registry_demand();
         if let Some(registry) = &mut self.registry {
+            let role = self.cx.members.registry.permit.role;
             registry.on_timeout(&mut self.cx, &demand);
+            if self.cx.members.registry.permit.role != role {
+                self.leases.on_news(&mut self.cx, News::VIEW);
+            }
         }
     }
 
@@ -38,6 +42,7 @@ impl Engine {
         Demand {
             has_campaigned: self.leases.is_active(),
             lacks_leader: self.leases.count_vacant(&self.cx) > 0,
+            has_silent_voter: self.leases.has_silent_voter(),
             lease_min: self.leases.lease_min(),
             voters: self.leases.all_voters().collect(),
         }

@@ -71,6 +71,14 @@ impl Net {
     }
 }
 
+async fn warn_of_list(inbox: &mpsc::Sender<Input>, warning: Option<String>) {
+    if let Some(text) = warning {
+        time::sleep(WARNING_DELAY).await;
+        // An error means that the node has ended.
+        let _ = inbox.send(Input::SeedWarning(text)).await;
+    }
+}
+
 impl Io for Net {
     fn datagram(&mut self, to: SocketAddr, bytes: &[u8]) {
         let Some(address) = self.udp.addresses().map(to) else {
@@ -129,11 +137,7 @@ impl Io for Net {
             }
             // An error means that the node has ended.
             let _ = inbox.send(Input::Resolved { seed, result, missing }).await;
-            if let Some(text) = warning {
-                #[allow(clippy::disallowed_methods, reason = "no rule of the protocol")]
-                tokio::time::sleep(WARNING_DELAY).await;
-                let _ = inbox.send(Input::SeedWarning(text)).await;
-            }
+            warn_of_list(&inbox, warning).await;
         });
     }
 
@@ -141,8 +145,10 @@ impl Io for Net {
         let finder = self.finder.clone();
         let inbox = self.inbox.clone();
         self.tasks.spawn(async move {
+            let (listing, warning) = finder.list_registry(&registry).await;
             // An error means that the node has ended.
-            let _ = inbox.send(Input::Listed(finder.list_registry(&registry).await)).await;
+            let _ = inbox.send(Input::Listed(listing)).await;
+            warn_of_list(&inbox, warning).await;
         });
     }
 

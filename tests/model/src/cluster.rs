@@ -20,6 +20,7 @@ use crate::machine::{Machine, Quorum, Response, State, usable};
 use crate::model::{Delegation, LifeId, Voters, VotersVersion};
 use crate::quorum::{Evidence, is_sponsored};
 use crate::registry::Listing;
+use crate::rules::Role;
 use crate::time::Time;
 use crate::wire::frame::LeaseVerdict;
 
@@ -36,6 +37,8 @@ pub struct Budget {
     pub leaves: u8,
     /// Removals from the registry.
     pub drops: u8,
+    /// Removals during which the node suspects nobody at first.
+    pub omissions: u8,
     pub delays: u8,
     pub ticks: u8,
 }
@@ -123,6 +126,7 @@ pub enum Action {
     /// The first node's delegation reaches the second.
     Inform(usize, usize),
     Drop(usize),
+    Omit(usize),
     /// The node is listed again, and reaches only the second node, or else all nodes.
     Relist(usize, Option<usize>),
     /// The first node sends the second its open request, or else its last release.
@@ -263,9 +267,15 @@ impl Scenario {
         let node = &cluster.nodes[at];
         // A node that has had voters gets no exception for bootstrapping while it is isolated.
         let is_isolated = node.has_had_voters && node.machine.voters().is_empty();
-        let mut evidence = Evidence { may_bootstrap: true, ..Evidence::default() };
+        let permit = node.listing.permit(cluster.now);
+        let mut evidence = Evidence {
+            may_bootstrap: true,
+            bars_recovery: !permit.may_recover(self.lease(at)),
+            needs_all: permit.role == Role::Unanimous,
+            ..Evidence::default()
+        };
         for (n, other) in cluster.nodes.iter().enumerate() {
-            if other.listing.is_terminated(cluster.now) {
+            if other.listing.is_terminated(cluster.now) && permit.has_reached_all(self.lease(n)) {
                 evidence.terminated.insert(life(n));
                 continue;
             }
@@ -369,6 +379,11 @@ impl Scenario {
                 nodes[n].listing = Listing::dropped(*now, self.lease(n));
                 spend(&mut budget.drops)
             }
+            Action::Omit(n) => {
+                (nodes[n].listing == Listing::Listed).then_some(())?;
+                nodes[n].listing = Listing::omitted(*now, self.lease(n));
+                spend(&mut budget.omissions)
+            }
             Action::Relist(n, only) => self.relist(cluster, n, only.as_ref().map(slice::from_ref)),
             Action::Send(from, to, fate) => {
                 let message = nodes[from].outgoing()?;
@@ -445,6 +460,7 @@ impl Model for Scenario {
             if self.leavers.contains(&n) {
                 cluster.leaves_of(n).into_iter().for_each(|action| offer(1, action));
                 offer(budget.drops, Action::Drop(n));
+                offer(budget.omissions, Action::Omit(n));
             }
             offer(budget.exits, Action::Exit(n));
             offer(budget.rollbacks, Action::RollBack(n));

@@ -15,6 +15,8 @@ mod progress;
 #[path = "../../../src/engine/coordination/leases/quorum.rs"]
 mod quorum;
 mod registry;
+#[path = "../../../src/engine/members/registry/rules.rs"]
+mod rules;
 #[path = "../../../src/time.rs"]
 mod time;
 #[path = "../../../src/model/voters.rs"]
@@ -106,6 +108,21 @@ fn departures() -> Vec<(&'static str, Scenario)> {
             Scenario {
                 nodes: 2,
                 ..pair(Budget { campaigns: 3, drops: 1, changes: 1, ticks: 3, ..base })
+            },
+        ),
+        (
+            "omission",
+            Scenario {
+                candidates: 3,
+                leavers: &[0],
+                ..pair(Budget { omissions: 1, changes: 1, renewals: 1, ticks: 2, ..base })
+            },
+        ),
+        (
+            "omission-of-both",
+            Scenario {
+                nodes: 2,
+                ..pair(Budget { omissions: 2, changes: 1, renewals: 1, ticks: 2, ..base })
             },
         ),
         ("registry-and-exit", three(Budget { drops: 1, exits: 1, changes: 1, ticks: 2, ..base })),

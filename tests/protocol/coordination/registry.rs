@@ -7,6 +7,7 @@ use cluster_gossip::LeaderOptions;
 use cluster_gossip::model::MemberStatus;
 use cluster_gossip::model::event::kind;
 use cluster_gossip::time::Time;
+use gossip_sim::faults::dns::{self, Incident};
 use gossip_sim::run::{MS, SECOND, must, seeds};
 use gossip_sim::world::{Network, REGISTRY, Start, World};
 
@@ -57,6 +58,41 @@ fn assert_nobody_leads(seed: u64, world: &mut World) {
     world.run(LONG);
     must(seed, check(world));
     assert!(world.leaders(NAME).is_empty());
+}
+
+#[test]
+fn election_survives_each_incident_of_real_dns() {
+    for seed in seeds(2 * Incident::ALL.len() as u64) {
+        must(seed, dns::run(seed, Incident::of(seed)));
+    }
+}
+
+#[test]
+fn retiring_a_listed_address_lets_a_restarted_cluster_elect() {
+    let mut world = deployment(0, 3);
+    world.registry.removal_delay = 100 * LONG;
+    world.lose_host(2);
+    [0, 1].into_iter().for_each(|node| world.leave(node));
+    world.run(5 * SECOND);
+    let [first, _] = [(); 2].map(|()| start(&mut world));
+    assert_nobody_leads(0, &mut world);
+    let address = world.nodes[2].address.to_string();
+    let why = world.nodes[first].engine.explain_candidacy(NAME);
+    assert!(why.contains(&format!("`cluster-gossip retire {address}`")), "{why}");
+    world.call(first, |engine, now| engine.retire(now, &[address])).unwrap();
+    succession(0, &mut world, usize::MAX);
+}
+
+#[test]
+fn warning_gives_the_remaining_wait_and_names_the_setting() {
+    let mut world = deployment(0, 3);
+    world.registry.removal_delay = Duration::ZERO;
+    world.registry.servers = vec![Default::default()];
+    world.registry.ttl = 600 * SECOND;
+    [0, 1].into_iter().for_each(|node| world.lose_host(node));
+    assert_nobody_leads(0, &mut world);
+    let why = world.nodes[2].engine.explain_candidacy(NAME);
+    assert!(why.contains("for another 5") && why.contains("set registry_ttl"), "{why}");
 }
 
 #[test]

@@ -14,6 +14,7 @@ use super::granter::round_time;
 use super::peers::Peers;
 use super::quorum::is_sponsored;
 use crate::engine::context::Context;
+use crate::engine::members::registry::rules::Role;
 use crate::model::{LifeId, Voters};
 use crate::time::Time;
 
@@ -56,8 +57,8 @@ impl Fence {
     /// Why this node must neither lead nor grant, if it must not.
     pub(super) fn reason(&self, cx: &Context, peers: &Peers) -> Option<&'static str> {
         let registry = &cx.members.registry;
-        if registry.is_dropped {
-            Some("the registry no longer lists it")
+        if let Role::Fenced(why) = registry.permit.role {
+            Some(why)
         } else if self.recovered < registry.drops {
             Some("it was paused or unlisted, and must reach an active voter or all listed members")
         } else if registry.is_outdated(cx.now, peers.lease_max()) {
@@ -70,7 +71,7 @@ impl Fence {
     pub(super) fn on_reply(&mut self, cx: &Context, peers: &Peers, from: LifeId, is_sponsor: bool) {
         let registry = &cx.members.registry;
         if let Recovery::Asking { replied, sponsors, .. } = &mut self.recovery {
-            replied.extend(registry.has_reached_all(lease(peers)).then_some(from));
+            replied.extend(registry.permit.has_reached_all(lease(peers)).then_some(from));
             sponsors.extend((is_sponsor && registry.is_listed_everywhere).then_some(from));
         }
     }
@@ -83,9 +84,9 @@ impl Fence {
         if std::mem::replace(&mut self.recovering, registry.drops) != registry.drops {
             self.recovery = Recovery::NotStarted;
         }
-        let has_reached_all = registry.has_reached_all(lease);
+        let has_reached_all = registry.permit.has_reached_all(lease);
         match &mut self.recovery {
-            _ if registry.is_dropped || self.recovered == registry.drops => {}
+            _ if registry.permit.is_fenced() || self.recovered == registry.drops => {}
             Recovery::NotStarted if has_reached_all || registry.is_listed_everywhere => {
                 let none = BTreeSet::new;
                 self.recovery = Recovery::Asking { replied: none(), sponsors: none(), ask_at: now };

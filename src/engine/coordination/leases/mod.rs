@@ -119,6 +119,12 @@ impl Leases {
         self.all.values().flat_map(|election| election.voter.machine.voters().iter())
     }
 
+    /// Whether a voter is suspect or unreachable in an election in which this node campaigns.
+    pub(crate) fn has_silent_voter(&self) -> bool {
+        let mut voters = self.all.values().filter(|it| it.office.is_some()).map(|it| &it.voter);
+        voters.any(|voter| voter.peers.has_silent_voter(voter.machine.voters()))
+    }
+
     /// The shortest time for which one of the elections waits before it replaces a voter.
     pub(crate) fn lease_min(&self) -> Option<Duration> {
         let leases = self.all.values().map(|election| election.voter.peers.lease_max());

@@ -288,6 +288,13 @@ impl Peers {
         })
     }
 
+    /// Whether a voter is suspect or unreachable.
+    pub(super) fn has_silent_voter(&self, voters: &Voters) -> bool {
+        let is_suspect =
+            |life| self.all.get(&life).is_some_and(|it| it.liveness == Liveness::Suspect);
+        voters.iter().any(is_suspect) || self.unreachable(voters).next().is_some()
+    }
+
     /// Checks whether unreachable voters have exited. The failure detector loses interest in a dead
     /// member, so it would miss a hung process that its supervisor kills later.
     pub(super) fn probe(&mut self, cx: &mut Context, voters: &Voters) {
@@ -319,14 +326,14 @@ impl Peers {
         }
     }
 
-    pub(super) fn evidence(&self, now: Time, may_bootstrap: bool) -> Evidence {
+    pub(super) fn evidence(&self, now: Time) -> Evidence {
         let lives = |is: &dyn Fn(&Peer) -> bool| {
             self.iter().filter(|(_, peer)| is(peer)).map(|(life, _)| life).collect()
         };
         Evidence {
             terminated: lives(&|peer| peer.is_terminated() || peer.is_unlisted),
             participants: lives(&|peer| peer.may_hold_lease(now)),
-            may_bootstrap,
+            ..Evidence::default()
         }
     }
 

@@ -21,6 +21,10 @@ pub(super) struct Evidence {
     pub participants: BTreeSet<LifeId>,
     /// Any lease that began before this node joined the election has expired.
     pub may_bootstrap: bool,
+    /// The registry suggests that the terminated voters have successors behind a partition.
+    pub bars_recovery: bool,
+    /// The others may count this node as terminated, so a majority is not enough.
+    pub needs_all: bool,
 }
 
 impl Evidence {
@@ -38,15 +42,20 @@ impl Evidence {
         grants: impl Fn(LifeId) -> bool,
         has_majority: impl Fn(&[LifeId]) -> bool,
     ) -> bool {
+        let is_accounted_for = |life: &LifeId| grants(*life) || self.terminated.contains(life);
+        if self.needs_all
+            && !voters.sets().flatten().chain(&self.participants).all(is_accounted_for)
+        {
+            return false;
+        }
         if has_majorities(voters, &has_majority) {
             return true;
         }
-        let is_accounted_for = |life: &LifeId| grants(*life) || self.terminated.contains(life);
         let has_remaining_voters =
             voters.sets().all(|set| has_majority(set) || set.iter().all(is_accounted_for));
         let is_unanimous = self.participants.iter().all(|life| grants(*life));
         has_remaining_voters
-            && (is_renewal || is_unanimous)
+            && (is_renewal || is_unanimous && !self.bars_recovery)
             && (self.may_bootstrap || !voters.is_empty())
     }
 }

@@ -77,16 +77,23 @@ impl Vote {
 
     /// Whether the registry suggests that this election already runs behind a partition.
     fn awaits_registry(&self, cx: &Context, voter: &Voter) -> bool {
+        let (permit, lease) = (cx.members.registry.permit, voter.peers.lease_max());
+        let is_allowed = match voter.machine.voters().is_empty() {
+            true => permit.has_reached_all(lease),
+            false => permit.may_recover(lease),
+        };
         let timeout = cx.settings.voter_timeout;
-        !cx.members.registry.may_bootstrap(cx.now, voter.peers.lease_max())
-            && (timeout.is_zero() || cx.clocks.steady < self.joined_at + timeout)
+        !is_allowed && (timeout.is_zero() || cx.clocks.steady < self.joined_at + timeout)
     }
 
     fn evidence(&self, cx: &Context, voter: &Voter) -> Evidence {
         let now = cx.clocks.steady;
-        voter
-            .peers
-            .evidence(now, self.bootstrap_at(voter) <= now && !self.awaits_registry(cx, voter))
+        Evidence {
+            may_bootstrap: self.bootstrap_at(voter) <= now,
+            bars_recovery: self.awaits_registry(cx, voter),
+            needs_all: cx.members.registry.needs_all(),
+            ..voter.peers.evidence(now)
+        }
     }
 
     /// Takes all steps that are possible now. Returns the time of the next one.
@@ -372,10 +379,12 @@ impl Vote {
             )
         } else if voters.is_empty() && cx.clocks.steady < self.bootstrap_at(voter) {
             format!("a new election must wait for one lease period, {:?}", voter.peers.lease_max())
-        } else if voters.is_empty() && self.awaits_registry(cx, voter) {
+        } else if self.electable_since.is_none() && self.awaits_registry(cx, voter) {
             let obstacle = cx.members.registry.obstacle.as_deref();
             let why = obstacle.unwrap_or("the registry has not confirmed that yet");
-            format!("a new election must reach all listed members; {why}")
+            let what =
+                if voters.is_empty() { "a new election" } else { "a minority of the voters" };
+            format!("{what} must reach all listed members; {why}")
         } else {
             "it is waiting for votes, or for another lease to expire".to_owned()
         }

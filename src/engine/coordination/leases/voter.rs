@@ -143,14 +143,14 @@ impl Voter {
     }
 
     /// Sends the open round to the members that have not granted it. With an automatic quorum,
-    /// renewals go to the voters only.
+    /// renewals go to the voters only, unless the round needs all grants.
     pub(super) fn send_request(&self, cx: &mut Context) {
         let Some(open) = self.machine.round() else { return };
         debug_assert!(!self.machine.is_stale(&open.request), "a request carries its configuration");
         let Request { round, term, is_renewal, version, .. } = open.request;
+        let asks_all = !is_renewal || version.is_none() || cx.members.registry.needs_all();
         let is_asked = |life: &LifeId| {
-            !open.granted.contains(life)
-                && (!is_renewal || version.is_none() || self.machine.voters().contains(*life))
+            !open.granted.contains(life) && (asks_all || self.machine.voters().contains(*life))
         };
         let step = if is_renewal { LeaseStep::Renewal } else { LeaseStep::Request };
         send(cx, self.present().into_iter().filter(is_asked), &self.lease_frame(step, round, term));

@@ -1,4 +1,4 @@
-//! Checks that no listed member is hidden from this node.
+//! Accounts for every listed address, so that no member can be hidden from this node.
 //!
 //! Suppose that A is partitioned while a rollout replaces B and C with D and E. To A, B and C are
 //! dead and no longer listed, exactly as if their hosts were lost. But D leads by now. The only
@@ -12,7 +12,7 @@ use crate::engine::Reached;
 use crate::engine::context::Context;
 use crate::engine::effects::Effect;
 use crate::engine::link::outbox::Target;
-use crate::model::{Endpoint, LifeId, Listing, MemberStatus};
+use crate::model::{Claim, Endpoint, LifeId, Listing, MemberStatus};
 use crate::time::Time;
 
 /// The interval between two probes of an endpoint. A reachable endpoint answers sooner.
@@ -21,20 +21,25 @@ const PROBE_INTERVAL: Duration = Duration::from_secs(1);
 /// How long a refused connection shows that no member runs there. It spans one lost probe.
 const REFUSAL_TIME: Duration = PROBE_INTERVAL.saturating_mul(3);
 
-/// Maximum number of probes after one lookup. Each takes a file descriptor.
+/// Maximum number of probes at once. Each takes a file descriptor.
 const PROBES_MAX: usize = 32;
 
 /// A listed endpoint without a live member.
 #[derive(Debug)]
 struct Gap {
-    /// From when a member may be hidden there. It is in the future after a refused connection, as
-    /// from a pod that is still pulling its image.
+    /// From when a member may be hidden there. It is in the future after a departure, or after a
+    /// refused connection, as from a pod that is still pulling its image.
     doubtful_from: Time,
+    /// All members that were known there have left. Caches list such an address for another TTL,
+    /// after which a new member may have it.
+    is_vacated: bool,
     probe_at: Time,
 }
 
 #[derive(Debug, Default)]
 pub(super) struct Coverage {
+    /// The answer whose addresses count.
+    listing: Listing,
     gaps: BTreeMap<Endpoint, Gap>,
     /// Until when a hidden member may have led.
     hidden_until: Time,
@@ -48,32 +53,55 @@ pub(super) fn occupied(cx: &Context, listing: &Listing) -> BTreeSet<Endpoint> {
     alive.flat_map(|(_, member)| listing.covering(member.claim.address)).copied().collect()
 }
 
+fn claims_at<'a>(cx: &'a Context, endpoint: &'a Endpoint) -> impl Iterator<Item = &'a Claim> {
+    let all = cx.members.others().map(|(_, it)| &*it.claim).chain(cx.members.departed.claims());
+    all.filter(|claim| endpoint.covers(claim.address))
+}
+
+/// When the last member at an endpoint left. `None` if a member there may still run.
+fn vacated_at(cx: &Context, endpoint: &Endpoint) -> Option<Time> {
+    let last = claims_at(cx, endpoint).max_by_key(|claim| claim.since)?;
+    let may_run = |claim: &Claim| claim.status.is_present() || claim.is_cut_off();
+    (last.status == MemberStatus::Left && !claims_at(cx, endpoint).any(may_run))
+        .then_some(last.since)
+}
+
 impl Coverage {
-    pub(super) fn on_answer(&mut self, cx: &mut Context, listing: &Listing, lag: Duration) {
-        let now = cx.now;
-        for (endpoint, gap) in &self.gaps {
-            if gap.doubtful_from <= now && !listing.endpoints.contains(endpoint) {
-                // A member that runs there needs this long to notice that it was dropped.
-                self.hidden_until = self.hidden_until.max(now + lag);
-            } else if gap.doubtful_from + PROBE_INTERVAL <= now {
-                self.hidden_until = self.hidden_until.max(now);
-            }
+    /// Starts over, without the addresses of earlier answers.
+    pub(super) fn new(now: Time) -> Coverage {
+        Coverage { hidden_until: now, ..Coverage::default() }
+    }
+
+    pub(super) fn on_answer(&mut self, now: Time, listing: &Listing, lag: Duration) {
+        let mut dropped = self.gaps.iter().filter(|(at, _)| !listing.endpoints.contains(at));
+        if dropped.any(|(_, gap)| gap.doubtful_from <= now && !gap.is_vacated) {
+            // A member that runs there needs this long to notice that it was dropped.
+            self.hidden_until = self.hidden_until.max(now + lag);
         }
-        let occupied = occupied(cx, listing);
+        self.listing.clone_from(listing);
+    }
+
+    /// Follows the member table, also while lookups fail.
+    pub(super) fn refresh(&mut self, cx: &Context, lag: Duration) {
+        let now = cx.now;
+        if self.has_silence(now) {
+            self.hidden_until = self.hidden_until.max(now);
+        }
+        let occupied = occupied(cx, &self.listing);
         // A dual-stack member is listed twice, and advertises only one of its addresses.
         let versions: BTreeSet<bool> =
             cx.members.iter().map(|(_, member)| member.claim.address.is_ipv4()).collect();
         let mut former = std::mem::take(&mut self.gaps);
-        for endpoint in listing.endpoints.difference(&occupied) {
-            if versions.contains(&endpoint.address.is_ipv4()) {
-                let new = Gap { doubtful_from: now, probe_at: now };
-                self.gaps.insert(*endpoint, former.remove(endpoint).unwrap_or(new));
+        let empty = self.listing.endpoints.difference(&occupied);
+        for endpoint in empty.filter(|it| versions.contains(&it.address.is_ipv4())) {
+            let new = Gap { doubtful_from: now, is_vacated: false, probe_at: now };
+            let mut gap = former.remove(endpoint).unwrap_or(new);
+            if let Some(at) = vacated_at(cx, endpoint).filter(|at| now < *at + lag) {
+                gap.doubtful_from = gap.doubtful_from.max(at + lag);
+                gap.is_vacated = true;
             }
+            self.gaps.insert(*endpoint, gap);
         }
-        let has_hidden = self.hidden(now).next().is_some();
-        let until = &mut cx.members.registry.incomplete_until;
-        let ended = until.map(|until| until.min(now).max(self.hidden_until));
-        *until = if has_hidden { Some(Time::NEVER) } else { ended };
     }
 
     /// The listed endpoints at which a member may run that this node cannot reach.
@@ -81,9 +109,20 @@ impl Coverage {
         self.gaps.iter().filter(move |(_, gap)| gap.doubtful_from <= now).map(|(at, _)| at)
     }
 
-    /// For how long no member has been hidden.
-    pub(super) fn complete_for(&self, now: Time) -> Option<Duration> {
-        self.hidden(now).next().is_none().then(|| now.since(self.hidden_until))
+    /// Whether such an endpoint has had the time to answer a probe.
+    pub(super) fn has_silence(&self, now: Time) -> bool {
+        self.hidden(now.back(PROBE_INTERVAL)).next().is_some()
+    }
+
+    /// For how long no member can have been hidden.
+    pub(super) fn accounted_for(&self, now: Time) -> Option<Duration> {
+        let is_clear = self.hidden(now).next().is_none() && self.hidden_until <= now;
+        is_clear.then(|| now.since(self.hidden_until))
+    }
+
+    /// The time until members at dropped addresses must have noticed that.
+    pub(super) fn wait_left(&self, now: Time) -> Duration {
+        self.hidden_until.since(now)
     }
 
     /// Looks for members at the endpoints that have none.
@@ -103,12 +142,39 @@ impl Coverage {
         }
     }
 
-    pub(super) fn on_connected(&mut self, cx: &Context, to: SocketAddr, reached: Reached) {
+    pub(super) fn on_connected(
+        &mut self,
+        cx: &mut Context,
+        to: SocketAddr,
+        reached: Reached,
+        lag: Duration,
+    ) {
         for (_, gap) in self.gaps.iter_mut().filter(|(endpoint, _)| endpoint.address == to) {
-            gap.doubtful_from = match reached {
-                Reached::Refused if cx.settings.tcp_probes => cx.now + REFUSAL_TIME,
-                _ => gap.doubtful_from.min(cx.now),
+            match reached {
+                Reached::Refused if cx.settings.tcp_probes => {
+                    let time = if gap.is_vacated { lag } else { REFUSAL_TIME };
+                    gap.doubtful_from = gap.doubtful_from.max(cx.now + time);
+                }
+                // A new member may have the address, and know of no seed but itself.
+                Reached::Accepted if gap.is_vacated => cx.effects.push(Effect::VoterTerminated),
+                _ if gap.is_vacated || gap.doubtful_from == Time::NEVER => {}
+                _ => gap.doubtful_from = gap.doubtful_from.min(cx.now),
+            }
+        }
+    }
+
+    /// Accounts for the gaps that an operator names, by address or by the ID of their last member.
+    /// That lasts until the address is dropped, or has a live member again.
+    pub(super) fn on_retired(&mut self, cx: &Context, names: &[String]) {
+        for (endpoint, gap) in &mut self.gaps {
+            let had_member =
+                |name: &str| claims_at(cx, endpoint).any(|it| it.life.id.as_str() == name);
+            let is_named = |name: &String| {
+                endpoint.is_named(name) || had_member(name) && vacated_at(cx, endpoint).is_some()
             };
+            if names.iter().any(is_named) {
+                gap.doubtful_from = Time::NEVER;
+            }
         }
     }
 }

@@ -3,59 +3,55 @@
 //!
 //! | File | Job |
 //! | --- | --- |
-//! | this one | Schedules the lookups, draws the conclusions, and warns |
-//! | [`standing`] | Whether the registry has dropped this node |
+//! | this one | Schedules the lookups, and gives the facts to the rules |
+//! | [`rules`] | What the answers allow, as a pure function; in `members/registry` |
+//! | [`answers`] | Their TTL, and whether they list this node |
+//! | [`coverage`] | Whether every listed address is accounted for |
 //! | [`registrants`] | Which other members it has dropped, and whether it can be trusted |
-//! | [`coverage`] | Whether this node reaches everything that is listed |
 //! | [`statement`] | The entry `cluster:registry` |
+//! | [`report`] | Warnings and descriptions |
 //!
 //! Uses the timer `Registry`, and reads the registry report in `VOTERS`.
 
+mod answers;
 mod coverage;
 mod registrants;
-mod standing;
+mod report;
 mod statement;
 
 use std::collections::BTreeSet;
-use std::fmt::Write;
 use std::net::SocketAddr;
 use std::time::Duration;
 
 use xxhash_rust::xxh3::xxh3_64;
 
+use crate::config::defaults::Behavior;
 use crate::engine::context::Context;
-use crate::engine::telemetry::warnings::WARNING_INTERVAL;
+use crate::engine::members::registry::rules::{self, Situation, Standing};
 use crate::engine::timers::Timer;
 use crate::engine::{Action, Reached};
-use crate::error::Status;
+use crate::model::event::Level;
 use crate::model::{LifeId, Listing};
 use crate::time::Time;
 use crate::wire::frame::VotersUpdate;
+use answers::{Answers, INTERVAL};
 use coverage::Coverage;
 use registrants::{Answer, Registrants};
-use standing::Standing;
 
-/// The lookup interval of a node that has campaigned. Members rely on each other's interval, so no
-/// release may lengthen it.
-const INTERVAL: Duration = Duration::from_secs(1);
-
-/// The lookup interval while an election has no leader, when each interval prolongs an outage.
-const INTERVAL_VACANT: Duration = Duration::from_millis(250);
+/// The lookup interval while an election has no leader, when each interval prolongs an outage, and
+/// while this node is omitted, when one good name server among several must get its turn.
+const INTERVAL_URGENT: Duration = Duration::from_millis(250);
 
 /// The lookup interval of other nodes, which only report the list.
 const INTERVAL_IDLE: Duration = Duration::from_secs(10);
-
-/// The TTL of a source that states none. It is the default of CoreDNS.
-const TTL_ASSUMED: Duration = Duration::from_secs(5);
-
-/// The lowest TTL, because even an uncached answer takes time to arrive.
-const TTL_MIN: Duration = Duration::from_secs(1);
 
 /// What this node's elections need from the registry.
 #[derive(Debug, Default)]
 pub(crate) struct Demand {
     pub has_campaigned: bool,
     pub lacks_leader: bool,
+    /// A voter of an election in which this node campaigns is suspect or unreachable.
+    pub has_silent_voter: bool,
     /// The shortest lease of its elections.
     pub lease_min: Option<Duration>,
     /// The voters of all its elections.
@@ -69,14 +65,11 @@ pub(crate) struct Registry {
     /// The start of the last lookup.
     asked_at: Option<Time>,
     is_asking: bool,
-    /// The last answer that was not empty, and when it came. The start of this node until then.
-    listing: Listing,
-    answered_at: Time,
-    /// Why the last lookup failed.
-    error: Option<String>,
-    /// The highest TTL so far, because a cache reports only the time that remains.
-    ttl_max: Option<Duration>,
-    standing: Standing,
+    /// Since when this node has looked the registry up at every interval.
+    polling_since: Option<Time>,
+    /// The first answer that has listed this node since its last drop.
+    relisted_at: Option<Time>,
+    answers: Answers,
     registrants: Registrants,
     coverage: Coverage,
 }
@@ -87,18 +80,12 @@ impl Registry {
         if !cx.settings.has_registry() {
             return None;
         }
-        cx.members.registry.incomplete_until = Some(Time::NEVER);
         let name = cx.settings.registry_name();
         cx.members.registry.name_hash = Some(xxh3_64(name.as_bytes()));
-        let mut registry = Box::new(Registry { name, answered_at: cx.now, ..Registry::default() });
+        let answers = Answers::new(cx.now);
+        let mut registry = Box::new(Registry { name, answers, ..Registry::default() });
         registry.on_timeout(cx, &Demand::default());
         Some(registry)
-    }
-
-    /// The time after which every candidate knows of a change of the registry.
-    fn lag(&self, cx: &Context) -> Duration {
-        let explicit = Some(cx.settings.registry_ttl).filter(|ttl| !ttl.is_zero());
-        INTERVAL + explicit.or(self.ttl_max).unwrap_or(TTL_ASSUMED).max(TTL_MIN)
     }
 
     /// Starts a lookup if one is due, and follows the members.
@@ -106,24 +93,25 @@ impl Registry {
         if !cx.is_staying() {
             return;
         }
-        let interval = if demand.lacks_leader { INTERVAL_VACANT } else { INTERVAL };
+        let interval = if demand.lacks_leader { INTERVAL_URGENT } else { INTERVAL };
         cx.timers.set(Timer::Registry, cx.now + interval);
-        let has_waited = |time| self.asked_at.is_none_or(|at| at + time <= cx.now);
-        if self.is_asking {
-            if has_waited(INTERVAL) {
-                cx.members.registry.all_reached_for = None;
-            }
-        } else if demand.has_campaigned || has_waited(INTERVAL_IDLE) {
+        if demand.has_campaigned {
+            self.polling_since.get_or_insert(cx.now);
+        }
+        let is_due = demand.has_campaigned
+            || self.answers.standing == Standing::Omitted
+            || self.asked_at.is_none_or(|at| at + INTERVAL_IDLE <= cx.now);
+        if is_due && !self.is_asking {
             self.is_asking = true;
             self.asked_at = Some(cx.now);
             cx.actions.push_back(Action::ListRegistry(cx.settings.registry.clone()));
         }
         // After a pause, only the end of a new lookup moves the deadline.
         if cx.members.registry.review_by.is_some_and(|deadline| cx.now <= deadline) {
-            cx.members.registry.review_by = Some(cx.now + self.lag(cx));
+            cx.members.registry.review_by = Some(cx.now + self.answers.lag(cx));
         }
         self.registrants.refresh(cx, &self.name, &demand.voters);
-        self.publish(cx);
+        self.review(cx, demand);
         self.warn(cx, demand);
     }
 
@@ -139,143 +127,140 @@ impl Registry {
         // A member that this node has just met may be in the previous answer only.
         self.registrants.refresh(cx, &self.name, &demand.voters);
         self.note_listing(cx);
-        self.error = match answer {
-            Ok(listing) if listing.endpoints.is_empty() => Some("it lists nobody".to_owned()),
-            Ok(listing) => {
-                self.ttl_max = self.ttl_max.max(listing.ttl);
-                self.listing = listing;
-                self.answered_at = cx.now;
-                None
-            }
-            Err(why) => Some(why),
-        };
-        let lag = self.lag(cx);
-        if self.error.is_none() && cx.members.role().is_listed() {
-            self.standing.on_answer(cx, &self.listing, lag);
-            self.coverage.on_answer(cx, &self.listing, lag);
-        }
-        if self.standing.was_listed() {
-            let findings = &cx.members.registry;
-            if findings.review_by.is_none_or(|deadline| deadline < asked_at) {
-                // No answer shows whether this node was dropped and listed again during its pause.
-                if demand.lease_min.is_some_and(|lease| findings.is_outdated(cx.now, lease)) {
-                    self.standing.count_drop(cx);
-                }
-                cx.members.registry.review_by = Some(cx.now + lag);
+        match answer.and_then(|listing| usable(cx, listing)) {
+            Ok(listing) => self.record(cx, listing, asked_at),
+            Err(why) => {
+                self.answers.error = Some(why);
+                self.registrants.on_inconclusive(cx.now);
             }
         }
-        self.note_listing(cx);
-        if self.error.is_none() && self.listing.contains(cx.members.local().claim.address) {
-            self.standing.confirm(cx, asked_at, lag);
-            self.registrants.on_answer(cx, &self.listing, asked_at, lag);
-            cx.members.registry.all_reached_for = self.coverage.complete_for(cx.now);
-        } else {
-            self.registrants.on_inconclusive(cx.now);
-            cx.members.registry.all_reached_for = None;
+        let lag = self.answers.lag(cx);
+        let findings = &cx.members.registry;
+        if self.answers.was_listed() && findings.review_by.is_none_or(|due| due < asked_at) {
+            // No answer shows whether this node was dropped and listed again during its pause.
+            if demand.lease_min.is_some_and(|lease| findings.is_outdated(cx.now, lease)) {
+                self.count_drop(cx);
+            }
+            cx.members.registry.review_by = Some(cx.now + lag);
         }
         cx.members.registry.unlisted = self.registrants.unlisted(&demand.voters, lag);
-        let was_dropped = demand.has_campaigned && cx.members.registry.drops > 0;
-        if was_dropped || demand.lacks_leader || !cx.members.registry.unlisted.is_empty() {
+        self.review(cx, demand);
+    }
+
+    fn record(&mut self, cx: &mut Context, listing: Listing, asked_at: Time) {
+        let own = cx.members.local().claim.address;
+        if self.answers.note_move(own) && !cx.members.registry.permit.is_fenced() {
+            self.count_drop(cx);
+        }
+        let was_listed = self.answers.was_listed();
+        let known = self.registrants.established(cx, self.answers.lag(cx));
+        self.answers.record(cx, listing, asked_at, &known);
+        self.note_listing(cx);
+        let (listing, lag) = (&self.answers.last, self.answers.lag(cx));
+        let is_partial = self.answers.standing == Standing::Unknown;
+        // Answers that omit this node may be of any age. After a Recreate, they list the old pods.
+        if is_partial || !was_listed && self.answers.was_listed() {
+            self.coverage = Coverage::new(cx.now);
+        }
+        if is_partial {
+            self.registrants.on_partial();
+        } else if listing.contains(own) {
+            self.coverage.on_answer(cx.now, listing, lag);
+            self.registrants.on_answer(cx, listing, asked_at, lag);
+            let since = *self.relisted_at.get_or_insert(cx.now);
+            cx.members.registry.is_listed_everywhere = since + lag <= asked_at;
+        } else {
+            self.registrants.on_inconclusive(cx.now);
+            if !was_listed {
+                self.coverage.on_answer(cx.now, listing, lag);
+            }
+        }
+    }
+
+    /// Applies the rules to the latest facts, and publishes the result.
+    fn review(&mut self, cx: &mut Context, demand: &Demand) {
+        if !cx.members.role().is_listed() {
+            return;
+        }
+        let lag = self.answers.lag(cx);
+        self.coverage.refresh(cx, lag);
+        self.apply_rules(cx, demand);
+        // A pod that has just got the only listed address waits for such a probe.
+        let is_omitted = !self.answers.last.contains(cx.members.local().claim.address);
+        if demand.has_campaigned || is_omitted && cx.store.is_synced() {
             self.coverage.probe(cx);
         }
-        self.publish(cx);
-    }
-
-    /// Handles the result of a TCP probe.
-    pub(crate) fn on_connected(&mut self, cx: &Context, to: SocketAddr, reached: Reached) {
-        self.coverage.on_connected(cx, to, reached);
-    }
-
-    /// Handles the part of `VOTERS` that concerns the registry.
-    pub(crate) fn on_voters(&mut self, cx: &mut Context, from: LifeId, update: &VotersUpdate) {
-        let answer = Answer { listing: &self.listing, is_recent: self.has_recent_answer(cx) };
-        self.registrants.on_voters(cx, from, update, answer);
-    }
-
-    /// Handles a request to retire the members with these IDs.
-    pub(crate) fn on_members_retired(&mut self, cx: &Context, ids: &[String]) {
-        self.registrants.on_retired(cx, ids);
-    }
-
-    fn has_recent_answer(&self, cx: &Context) -> bool {
-        cx.now <= self.answered_at + self.lag(cx)
-    }
-
-    fn note_listing(&mut self, cx: &Context) {
-        let answer = Answer { listing: &self.listing, is_recent: self.has_recent_answer(cx) };
-        self.registrants.note_listing(answer);
-    }
-
-    fn publish(&self, cx: &mut Context) {
+        if self.answers.standing == Standing::Omitted {
+            cx.timers.hasten(Timer::Registry, cx.now + INTERVAL_URGENT);
+        } else if demand.has_campaigned && self.answers.is_current(cx) {
+            cx.timers.hasten(Timer::Registry, self.answers.expiry(cx));
+        }
         cx.members.registry.registrations = self.registrants.registrations();
         if cx.members.role().writes() && cx.is_staying() {
             statement::publish(cx, &self.name);
         }
     }
 
-    /// Why the registry is of no use to this node. A rollout causes none of these for long.
-    fn fault(&self, cx: &Context, is_candidate: bool) -> Option<String> {
-        let own = &cx.members.local().claim;
-        let is_lasting = |since| cx.now.since(since) > self.lag(cx) + WARNING_INTERVAL;
-        if cx.members.registry.is_dropped {
-            Some(format!(
-                "no longer lists this node at {}, so it neither leads nor votes; list it again, or \
-                 stop it",
-                own.address
-            ))
-        } else if let Some(witness) = self.registrants.witness() {
-            Some(format!(
-                "has dropped {witness} while it was running, so elections do not trust it; make it \
-                 list unhealthy members too, and then stop, restart or retire that member"
-            ))
-        } else if is_lasting(self.answered_at) {
-            let why = self.error.as_deref().unwrap_or("the lookup does not finish");
-            Some(format!("gives no complete answer: {why}"))
-        } else if is_candidate && !self.standing.was_listed() && is_lasting(own.since) {
-            Some(format!(
-                "has never listed this node at {}, so elections would wait for it if its host were \
-                 lost; list the address that it advertises",
-                own.address
-            ))
-        } else {
-            None
-        }
-    }
-
-    fn warn(&self, cx: &mut Context, demand: &Demand) {
-        let sentence = |rest: String| format!("the registry {} {rest}", self.name);
-        let fault = self.fault(cx, demand.has_campaigned).map(sentence);
-        if let Some(text) = &fault {
-            cx.warn("registry", Status::BadSetting, || text.clone());
-        }
-        let hidden = self.coverage.hidden(cx.now).next();
-        let hidden = hidden.map(|at| {
-            format!("still lists {at}, where no member answers; remove it there if it is gone")
+    fn apply_rules(&mut self, cx: &mut Context, demand: &Demand) {
+        let lag = self.answers.lag(cx);
+        let permit = rules::permit(Situation {
+            standing: self.answers.standing,
+            is_strict: cx.settings.has(Behavior::StrictRegistry),
+            is_current: self.answers.is_current(cx),
+            is_polling: self.polling_since.is_some_and(|since| since + lag <= cx.now),
+            has_silence: demand.has_silent_voter || self.coverage.has_silence(cx.now),
+            accounted_for: self.coverage.accounted_for(cx.now),
         });
-        cx.members.registry.obstacle = fault.or(hidden.map(sentence));
+        let former = std::mem::replace(&mut cx.members.registry.permit, permit);
+        match (former.is_fenced(), permit.is_fenced()) {
+            (false, true) => self.count_drop(cx),
+            (true, false) => cx.log(Level::Info, || "the registry admits this node again".into()),
+            _ => {}
+        }
     }
 
-    /// The last complete answer, and the error if a later lookup has failed.
-    pub(crate) fn last_answer(&self) -> (Listing, Option<String>) {
-        (self.listing.clone(), self.error.clone())
+    /// Notes that the others may have counted this node as terminated.
+    fn count_drop(&mut self, cx: &mut Context) {
+        self.relisted_at = None;
+        cx.members.registry.drops += 1;
+        cx.members.registry.is_listed_everywhere = false;
     }
 
-    /// Writes the whole list, for people and for monitoring.
-    pub(crate) fn describe(&self, cx: &Context, now: Time, page: &mut String) -> std::fmt::Result {
-        let count = self.listing.endpoints.len();
-        let age = now.since(self.answered_at).as_secs_f64();
-        let ttl = (self.lag(cx) - INTERVAL).as_secs_f64();
-        writeln!(page, "registry: {}: {count} listed {age:.1} s ago, TTL {ttl} s", self.name)?;
-        if let Some(why) = &self.error {
-            writeln!(page, "  the last lookup failed: {why}")?;
-        }
-        if let Some(fault) = self.fault(cx, false) {
-            writeln!(page, "  it {fault}")?;
-        }
-        let occupied = coverage::occupied(cx, &self.listing);
-        self.listing.endpoints.iter().try_for_each(|endpoint| {
-            let state = if occupied.contains(endpoint) { "member" } else { "no live member" };
-            writeln!(page, "  listed {endpoint}: {state}")
-        })
+    /// Handles the result of a TCP probe.
+    pub(crate) fn on_connected(&mut self, cx: &mut Context, to: SocketAddr, reached: Reached) {
+        let lag = self.answers.lag(cx);
+        self.coverage.on_connected(cx, to, reached, lag);
     }
+
+    /// Handles the part of `VOTERS` that concerns the registry.
+    pub(crate) fn on_voters(&mut self, cx: &mut Context, from: LifeId, update: &VotersUpdate) {
+        let answer = Answer { listing: &self.answers.last, is_recent: self.answers.is_current(cx) };
+        self.registrants.on_voters(cx, from, update, answer);
+    }
+
+    /// Handles a request to retire the members with these IDs or addresses.
+    pub(crate) fn on_members_retired(&mut self, cx: &Context, names: &[String]) {
+        self.registrants.on_retired(cx, names);
+        self.coverage.on_retired(cx, names);
+    }
+
+    fn note_listing(&mut self, cx: &Context) {
+        let answer = Answer { listing: &self.answers.last, is_recent: self.answers.is_current(cx) };
+        self.registrants.note_listing(answer);
+    }
+}
+
+/// An answer as this node must read it, or why it proves nothing.
+fn usable(cx: &Context, mut listing: Listing) -> Result<Listing, String> {
+    let own = cx.members.local().claim.address;
+    answers::localize(&mut listing, own);
+    if listing.endpoints.is_empty() {
+        return Err("it lists nobody".to_owned());
+    }
+    // The lookup keeps the A records if only the query for AAAA fails.
+    let has_ipv6 = listing.endpoints.iter().any(|endpoint| endpoint.address.is_ipv6());
+    if own.is_ipv6() && !has_ipv6 && cx.members.role().is_listed() {
+        return Err("it lists no IPv6 address".to_owned());
+    }
+    Ok(listing)
 }

@@ -208,6 +208,21 @@ impl Registrants {
         }
     }
 
+    /// Handles an answer that shows only some members, and so may conceal that one is listed again.
+    pub(super) fn on_partial(&mut self) {
+        for known in self.all.values_mut().filter(|known| known.was_listed()) {
+            known.presence = Presence::Listed;
+        }
+    }
+
+    /// The addresses of the listed members that have been alive for so long that all caches know.
+    pub(super) fn established(&self, cx: &Context, lag: Duration) -> Vec<SocketAddr> {
+        let listed = self.all.iter().filter(|(_, known)| known.was_listed());
+        let claims = listed.filter_map(|(life, _)| cx.members.claim(*life));
+        let old = claims.filter(|it| it.status == MemberStatus::Alive && it.since + lag <= cx.now);
+        old.map(|claim| claim.address).collect()
+    }
+
     /// A member that shows that the registry cannot be trusted.
     pub(super) fn witness(&self) -> Option<&String> {
         self.witnesses.values().next().map(|witness| &witness.label)
@@ -226,10 +241,20 @@ impl Registrants {
         voters: &BTreeSet<LifeId>,
         lag: Duration,
     ) -> BTreeMap<LifeId, Duration> {
-        let absence = |life: &LifeId| match self.all.get(life)?.presence {
-            Presence::Absent { proven, .. } => Some((*life, proven.saturating_sub(lag))),
-            _ => None,
-        };
+        let absence = |life: &LifeId| Some((*life, self.absence(*life)?.saturating_sub(lag)));
         voters.iter().filter(|_| self.witnesses.is_empty()).filter_map(absence).collect()
+    }
+
+    /// The time until all absent voters must know of their absence.
+    pub(super) fn wait_left(&self, voters: &BTreeSet<LifeId>, lag: Duration) -> Duration {
+        let shortest = voters.iter().filter_map(|life| self.absence(*life)).min();
+        shortest.map_or(Duration::ZERO, |absence| lag.saturating_sub(absence))
+    }
+
+    fn absence(&self, life: LifeId) -> Option<Duration> {
+        match self.all.get(&life)?.presence {
+            Presence::Absent { proven, .. } => Some(proven),
+            _ => None,
+        }
     }
 }

@@ -9,6 +9,8 @@
 #[cfg(not(windows))]
 mod dns;
 mod file;
+#[cfg(not(windows))]
+mod hosts;
 mod list;
 mod names;
 mod registry;
@@ -60,14 +62,21 @@ pub(crate) struct Finder {
     own_port: u16,
     /// By the text of the seed. Taken out during a search.
     states: Mutex<BTreeMap<String, State>>,
+    /// Whether `/etc/hosts` goes before DNS for the registry's name.
+    pub prefers_hosts_file: bool,
+    registry_warning: Mutex<Reported>,
 }
 
 /// What one search for a seed leaves for the next.
 #[derive(Debug, Default)]
 struct State {
     names: Names,
-    reported: Option<(String, Instant)>,
+    reported: Reported,
 }
+
+/// The last fault that the application was told of, and when.
+#[derive(Debug, Default)]
+struct Reported(Option<(String, Instant)>);
 
 /// The result of a search.
 #[derive(Debug)]
@@ -83,7 +92,14 @@ pub(crate) struct Found {
 impl Finder {
     /// For a node at `own_port` that reaches `family`. `ports` are for seeds that name none.
     pub(crate) fn new(ports: Ports, family: Family, own_port: u16) -> Finder {
-        Finder { ports, family, own_port, states: Mutex::default() }
+        Finder {
+            ports,
+            family,
+            own_port,
+            states: Mutex::default(),
+            prefers_hosts_file: false,
+            registry_warning: Mutex::default(),
+        }
     }
 
     /// The addresses of a seed that needs no search.
@@ -96,7 +112,8 @@ impl Finder {
         let mut state = self.states.lock().remove(seed).unwrap_or_default();
         let found = match self.search(seed, &mut state.names).await {
             Ok((addresses, fault)) => {
-                let warning = state.news(seed, fault.clone());
+                let text = |fault| format!("seed {seed}: {fault}; its other addresses are used");
+                let warning = state.reported.news(fault.clone()).map(text);
                 Found { addresses: Ok(addresses), missing: fault, warning }
             }
             Err(why) => Found { addresses: Err(why), missing: None, warning: None },
@@ -170,18 +187,16 @@ async fn list_of(seed: &str, source: &SeedSource) -> Outcome<List> {
     }
 }
 
-impl State {
-    /// A warning of `fault`, unless the host has had it recently.
-    fn news(&mut self, seed: &str, fault: Option<String>) -> Option<String> {
-        let (before, fault) = (self.reported.take(), fault?);
-        self.reported =
-            before.filter(|(text, at)| *text == fault && at.elapsed() < REPORT_INTERVAL);
-        if self.reported.is_some() {
+impl Reported {
+    /// Returns `fault`, unless the application has had it recently.
+    fn news(&mut self, fault: Option<String>) -> Option<String> {
+        let (last, fault) = (self.0.take(), fault?);
+        self.0 = last.filter(|(text, at)| *text == fault && at.elapsed() < REPORT_INTERVAL);
+        if self.0.is_some() {
             return None;
         }
-        let text = format!("seed {seed}: {fault}; its other addresses are used");
-        self.reported = Some((fault, Instant::now()));
-        Some(text)
+        self.0 = Some((fault.clone(), Instant::now()));
+        Some(fault)
     }
 }
 

@@ -18,7 +18,7 @@ const NAMES_MAX: usize = 512;
 
 /// Number of look-ups that start together, and the time after which the next ones start although
 /// these have not ended. So a long list needs few threads, and slow names starve no others.
-const BATCH: usize = 16;
+pub(super) const BATCH: usize = 16;
 const BATCH_TIME: Duration = Duration::from_millis(50);
 
 /// The look-ups of the names in a list.

@@ -42,7 +42,7 @@ pub(super) enum Position {
     OnlySeed,
     /// Alone, and one of several seeds.
     Seed,
-    /// Alone, and not among its seeds.
+    /// Not among its seeds, and alone. At level 2, also with other workers of such a host.
     NotASeed,
     /// With other unsynced members, all on this host.
     LocalGroup,
@@ -126,7 +126,9 @@ fn wait_for_member(facts: &Facts, address: &Address) -> Option<Wait> {
         (State::Responding { until }, _) => Some((Reason::Responding(at), until)),
         _ if !address.is_seed => None,
         (State::Unknown, Position::Seed) => Some((Reason::Searching, Time::NEVER)),
-        (State::TcpOnly, Position::Seed) => Some((Reason::TcpOnly(at), Time::NEVER)),
+        (State::TcpOnly, Position::Seed | Position::LocalGroup) => {
+            Some((Reason::TcpOnly(at), Time::NEVER))
+        }
         (State::Refused, _) if address.is_host_reachable => None,
         // Most likely a pod that runs no node yet, but a network policy looks the same.
         (State::Refused, Position::SpreadGroup) if !facts.is_strict => None,

@@ -42,6 +42,9 @@ const SEED_PROBES_MAX: usize = 512;
 /// timeout, so that a script fails with an error first.
 const WORKER_WAIT: Duration = Duration::from_secs(30);
 
+/// Two of the intervals at which members probe a listed address that has no member.
+const CONTACT_WAIT: Duration = Duration::from_secs(2);
+
 /// Interval between decisions, for facts that change without an event, such as a first listener.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
@@ -149,11 +152,18 @@ impl Bootstrap {
                 || cx.settings.is_bootstrap_timeout_explicit
                 || cx.settings.has(Behavior::StrictBootstrap),
             position: facts::position(cx, seeds, &members),
-            search_end: self.search_end,
+            search_end: self.search_end.max(self.contact_end(cx)),
             worker_deadline: is_publisher.then(|| self.worker_deadline(cx)),
             unresolved: facts::unresolved(seeds),
             addresses: facts::addresses(cx, seeds, &members, &self.table, unprobed),
         }
+    }
+
+    /// Until when running members may contact this node. Suppose that the only pod A is replaced by
+    /// B, and that C then gets A's address. The cached answer tells C that it is alone.
+    fn contact_end(&self, cx: &Context) -> Time {
+        let waits = cx.settings.has_registry() && cx.settings.has(Behavior::AwaitedContact);
+        if waits { self.started + CONTACT_WAIT } else { self.started }
     }
 
     /// A group shares the deadline of its oldest member, or each newcomer would extend the wait.

@@ -93,6 +93,7 @@ fn default_settings() {
         (Seed, near(State::Foreign), until(20, Reason::Silent(AT))),
         (Seed, near(State::Paused), until(20, Reason::Silent(AT))),
         (LocalGroup, near(State::Refused), BOOTSTRAP),
+        (LocalGroup, remote(State::TcpOnly), forever(Reason::TcpOnly(AT))),
         (LocalGroup, remote(State::Refused), until(20, Reason::Refused(AT))),
         (SpreadGroup, near(State::Member), BOOTSTRAP),
         (SpreadGroup, remote(State::Refused), Decision::Bootstrap { unproven: Some(AT) }),

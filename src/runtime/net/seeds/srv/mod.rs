@@ -127,7 +127,11 @@ impl Resolver {
     fn targets(&mut self, name: &Name<'static>) -> Result<Option<List>, Failure> {
         let mut list = List::default();
         for &kind in self.kinds {
-            self.add_targets(name.clone(), kind, &mut list)?;
+            match self.add_targets(name.clone(), kind, &mut list) {
+                // Many servers fail only for AAAA, and the next search domain is another cluster.
+                Err(_) if !list.hosts.is_empty() => {}
+                result => result?,
+            }
         }
         Ok(Some(list).filter(|list| *list != List::default()))
     }

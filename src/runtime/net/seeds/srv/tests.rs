@@ -40,6 +40,13 @@ fn reply(query: &[u8]) -> Packet<'_> {
             let pod = |n| record(&asked, RData::A(std::net::Ipv4Addr::new(127, 0, 0, n).into()));
             packet.answers = (1..=20).map(pod).collect();
         }
+        "v4.shop.test" if packet.questions[0].qtype == TYPE::AAAA.into() => {
+            *packet.rcode_mut() = RCODE::ServerFailure;
+        }
+        "v4.shop.test" => {
+            let address = std::net::Ipv4Addr::new(127, 0, 0, 9);
+            packet.answers.push(record(&asked, RData::A(address.into())));
+        }
         "alias.test" => packet.answers.push(alias("few.shop.test")),
         "circle.test" => packet.answers.push(alias("circle.test")),
         "few.broken.test" => *packet.rcode_mut() = RCODE::ServerFailure,
@@ -126,6 +133,13 @@ fn search_passes_failures_and_aliases_and_takes_only_what_it_asked_for() {
         let error = resolver.search(asked).unwrap_err();
         assert!(error.contains(why), "{asked}: {error}");
     }
+}
+
+#[test]
+fn addresses_count_with_their_ttl_although_the_query_for_ipv6_fails() {
+    let mut resolver = Resolver { kinds: &[TYPE::A, TYPE::AAAA], ..resolver(&[server(true)]) };
+    let list = resolver.search("v4").unwrap();
+    assert_eq!((list.hosts.len(), list.ttl), (1, Some(Duration::from_secs(5))));
 }
 
 #[test]

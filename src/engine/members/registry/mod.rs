@@ -1,5 +1,7 @@
 //! What elections need to know of the registry. Only `coordination/registry` writes it.
 
+pub(in crate::engine) mod rules;
+
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -7,6 +9,7 @@ use std::time::Duration;
 use crate::model::LifeId;
 use crate::time::Time;
 use crate::wire::frame::{RegistryReport, VoterIdentity};
+use rules::{Permit, Role};
 
 /// Another member that obeys this node's registry.
 #[derive(Clone, Copy, Debug)]
@@ -23,17 +26,11 @@ pub(crate) struct Findings {
     pub registrations: BTreeMap<LifeId, Registration>,
     /// The voters that the registry has dropped, and for how long each must have known that.
     pub unlisted: BTreeMap<LifeId, Duration>,
-    /// For how long no listed member can have been hidden from this node. `None` if one may be
-    /// hidden now, or if the last lookup proves nothing.
-    pub all_reached_for: Option<Duration>,
-    /// Until when a member that this node could not reach may consider itself listed. `NEVER` while
-    /// it is listed, and until the first answer.
-    pub incomplete_until: Option<Time>,
-    /// The registry has listed this node, and no longer does.
-    pub is_dropped: bool,
+    /// What the answers allow this node to do.
+    pub permit: Permit,
     /// It has listed this node for so long since the last drop that no cache still omits it.
     pub is_listed_everywhere: bool,
-    /// How often the registry has dropped this node, or may have done so during a pause.
+    /// How often the registry has fenced this node, or may have dropped it during a pause.
     pub drops: u64,
     /// When the others would expect this node to know of a drop. It passes only in a process pause.
     pub review_by: Option<Time>,
@@ -67,24 +64,18 @@ impl Findings {
 
     /// How often the registry has listed this node again after a drop.
     pub(crate) fn returns(&self) -> u64 {
-        self.drops - u64::from(self.is_dropped)
+        self.drops - u64::from(self.permit.is_fenced())
     }
 
     /// Whether a dead voter with this lease counts as terminated.
     pub(crate) fn has_ended(&self, life: LifeId, lease: Duration) -> bool {
-        self.unlisted.get(&life).is_some_and(|time| *time >= lease) && self.has_reached_all(lease)
+        self.unlisted.get(&life).is_some_and(|time| *time >= lease)
+            && self.permit.has_reached_all(lease)
     }
 
-    /// Whether this node has been in touch with everything that is listed for a lease.
-    pub(crate) fn has_reached_all(&self, lease: Duration) -> bool {
-        self.all_reached_for.is_some_and(|time| time >= lease)
-    }
-
-    /// Whether this node may start an election of which it knows no voters. A pod that starts
-    /// behind a partition knows none either, but it sees that a listed member is out of reach.
-    /// A majority is not enough: the single hidden member may be the only voter, and lead.
-    pub(crate) fn may_bootstrap(&self, now: Time, lease: Duration) -> bool {
-        self.incomplete_until.is_none_or(|until| until + lease <= now)
+    /// Whether this node's rounds need the grants of all participants.
+    pub(crate) fn needs_all(&self) -> bool {
+        self.permit.role == Role::Unanimous
     }
 
     /// Whether this node was paused for so long that the others may count it as terminated.
