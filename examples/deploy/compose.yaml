@@ -10,11 +10,12 @@ services:
       CLUSTER_GOSSIP_CLUSTER: shop
       CLUSTER_GOSSIP_BIND: ":4711"
       # Docker's DNS resolves a service name to all of its containers.
-      CLUSTER_GOSSIP_SEEDS: shop
-      CLUSTER_GOSSIP_SEAL: require
-      CLUSTER_GOSSIP_KEYS_FILE: /run/secrets/keys
+      CLUSTER_GOSSIP_REGISTRY: shop
+      # Its records have a TTL of 600 s, but nothing caches them.
+      CLUSTER_GOSSIP_REGISTRY_TTL: 1s
+      CLUSTER_GOSSIP_SECRET_FILE: /run/secrets/secret
       CLUSTER_GOSSIP_LOG_LEVEL: info
-    secrets: [keys]
+    secrets: [secret]
     healthcheck:
       test:
         - CMD
@@ -27,5 +28,5 @@ services:
     restart: unless-stopped
     read_only: true
 secrets:
-  keys:
-    file: secrets/keys
+  secret:
+    file: secrets/secret

@@ -182,7 +182,7 @@ def deployment_script(name: str, folder: Path) -> str:
         program = compose_service()[2]
     else:
         program = Unit("shop1").program if name == "shop.service" else Workload(name).program("a")
-    (folder / "keys").write_text(run("keygen", "--from-secret", f"-osecret={SECRET}").stdout)
+    (folder / "secret").write_text(f"{SECRET}\n")
     variables = [
         f"{variable}={Path(value).name if variable.endswith('_FILE') else value}"
         for variable, value in program.environment.items()

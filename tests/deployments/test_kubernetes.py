@@ -25,11 +25,12 @@ pytestmark = pytest.mark.slow
 
 LEASE_SECONDS = 3
 LOOKUP_SECONDS = 1
+CACHE_SECONDS = 30
 # What the manual promises, from the moment at which DNS drops the lost pods.
 RECOVERY_SECONDS = 2 * LEASE_SECONDS + LOOKUP_SECONDS + TTL_SECONDS
 NODES = 9
 # Each pod of each test gets an address of its own.
-ADDRESSES = 110
+ADDRESSES = 150
 # For each replica count, the pods that lose their hosts, one loss after the other. Pod 0 leads, and
 # the followers are interchangeable.
 LOSSES = {
@@ -45,8 +46,10 @@ def cluster() -> Iterator[WorkerNodes]:
     # Shards of this suite run at the same time, and each needs its own directory.
     with site(f"kubernetes-{os.getpid()}", ADDRESSES) as made:
         nodes = WorkerNodes(ControlPlane(made))
-        keys = made.file("shop-keys", cluster_gossip.new_key())
-        nodes.plane.kubectl("create", "secret", "generic", "shop-keys", f"--from-file=keys={keys}")
+        path = made.file("shop-secret", cluster_gossip.new_key())
+        nodes.plane.kubectl(
+            "create", "secret", "generic", "shop-gossip", f"--from-file=secret={path}"
+        )
         for _ in range(NODES):
             nodes.add_node()
             nodes.add_volume()
@@ -158,10 +161,10 @@ def test_force_deleted_leader_that_still_runs_gives_way(nodes: WorkerNodes) -> N
     assert nodes.leader() is leader
     nodes.force_delete(leader.container.name)
     nodes.until("another pod leads", lambda: nodes.leader() not in (None, leader))
-    assert leader.container.lines("no longer lists")
+    assert leader.container.lines("the registry (no longer lists|omits) it")
 
 
-def test_agent_is_no_replica_and_logs_a_key_rotation(nodes: WorkerNodes) -> None:
+def test_agent_is_no_replica(nodes: WorkerNodes) -> None:
     nodes.apply("agent.yaml")
     (agent,) = nodes.until("the agent runs", nodes.running)
     nodes.apply("deployment.yaml")
@@ -170,6 +173,72 @@ def test_agent_is_no_replica_and_logs_a_key_rotation(nodes: WorkerNodes) -> None
     scale = nodes.plane.kubectl("get", "deployment/shop", "--subresource=scale", "-o=json")
     selector = json.loads(scale)["status"]["selector"]
     assert len(nodes.plane.kubectl("get", "pods", "-l", selector, "-o=name").split()) == 3
-    nodes.runtime.keys.append(cluster_gossip.new_key())
-    nodes.runtime.project_secret(agent.container)
-    nodes.until("the agent logs it", lambda: agent.container.lines("keys_file: the keys are"))
+
+
+@pytest.fixture
+def cached(cluster: WorkerNodes) -> Iterator[WorkerNodes]:
+    """Two CoreDNS replicas that cache for 30 s."""
+    cluster.plane.serve_dns(CACHE_SECONDS, replicas=2)
+    yield cluster
+    cluster.plane.serve_dns(TTL_SECONDS, replicas=1)
+    cluster.clear()
+
+
+def replace_all(nodes: WorkerNodes) -> None:
+    old = nodes.running()
+    nodes.plane.kubectl("rollout", "restart", "deployment/shop")
+    for pod in old:
+        nodes.until("an old pod has stopped", lambda pod=pod: pod.container.is_stopped)
+
+
+def stale_replica(nodes: WorkerNodes) -> None:
+    nodes.plane.freeze_replica()
+    replace_all(nodes)
+
+
+def recreate(nodes: WorkerNodes) -> None:
+    strategy = {"spec": {"strategy": {"type": "Recreate", "rollingUpdate": None}}}
+    nodes.plane.kubectl("patch", "deployment/shop", "--type=merge", f"-p={json.dumps(strategy)}")
+    replace_all(nodes)
+
+
+def scale_down(nodes: WorkerNodes) -> None:
+    leader = nodes.leader()
+    assert leader
+    cost = "controller.kubernetes.io/pod-deletion-cost=-1"
+    nodes.plane.kubectl("annotate", "pod", leader.container.name, cost)
+    nodes.plane.kubectl("scale", "deployment/shop", "--replicas=1")
+    nodes.until("one pod remains", lambda: len(nodes.running()) == 1)
+
+
+# The longest vacancy with seeds alone. After a Recreate, the pods must wait for a cache to list
+# them, for the other seeds to be retried, and for the lease of a first election.
+INCIDENTS = {
+    stale_replica: LEASE_SECONDS,
+    scale_down: LEASE_SECONDS,
+    recreate: CACHE_SECONDS + 10 + LEASE_SECONDS,
+}
+
+
+@pytest.mark.parametrize("setting", ["REGISTRY", "SEEDS"])
+@pytest.mark.parametrize("incident", INCIDENTS)
+def test_cached_dns_costs_at_most_a_lease(cached: WorkerNodes, incident, setting) -> None:
+    """The runs with seeds alone are the control."""
+    variable = f"CLUSTER_GOSSIP_{setting}"
+    cached.runtime.overrides = {"CLUSTER_GOSSIP_REGISTRY": None, variable: "shop-gossip"}
+    deploy(cached, 3)
+    cached.watch(CACHE_SECONDS)
+    cached.vacancy = 0
+    incident(cached)
+    cached.until("a pod leads", cached.leader)
+    cached.watch(2 * CACHE_SECONDS)
+    print(f"{incident.__name__} with {setting}: no leader for {cached.vacancy:.1f} s")
+    assert cached.vacancy <= INCIDENTS[incident] + LEASE_SECONDS
+
+
+def test_leader_that_loses_dns_too_stops_before_its_successor_starts(cached: WorkerNodes) -> None:
+    leader, _ = deploy(cached, 2)
+    cached.watch(CACHE_SECONDS)
+    cached.lab.unplug(leader.container.host)
+    cached.force_delete(leader.container.name)
+    cached.until("another pod leads", lambda: cached.leader() not in (None, leader))

@@ -54,7 +54,7 @@ def test_tool_accepts_recipe(name: str) -> None:
         ("kubernetes/statefulset.yaml", "mountPath: /var", "path: /var", "mountPath"),
         ("kubernetes/mesh.yaml", 'Ports: "4711"', "Ports: 4711", "4711"),
         ("compose.yaml", "stop_grace_period", "stop_grace", "stop_grace"),
-        ("compose.yaml", "secrets: [keys]", "secrets: [locks]", "locks"),
+        ("compose.yaml", "secrets: [secret]", "secrets: [locks]", "locks"),
         ("shop.service", "StateDirectory", "StateFolder", "StateFolder"),
         ("shop.service", "/usr/bin/python3", "/usr/bin/absent", "absent"),
     ],

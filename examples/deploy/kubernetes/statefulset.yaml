@@ -33,8 +33,7 @@ spec:
             - {name: CLUSTER_GOSSIP_CLUSTER, value: shop}
             - {name: CLUSTER_GOSSIP_BIND, value: ":4711"}
             - {name: CLUSTER_GOSSIP_REGISTRY, value: shop-gossip}
-            - {name: CLUSTER_GOSSIP_SEAL, value: require}
-            - {name: CLUSTER_GOSSIP_KEYS_FILE, value: /etc/shop/keys}
+            - {name: CLUSTER_GOSSIP_SECRET_FILE, value: /etc/shop/secret}
             - {name: CLUSTER_GOSSIP_LOG_LEVEL, value: info}
             - {name: CLUSTER_GOSSIP_STATE_FILE, value: /var/lib/shop/members}
             - {name: CLUSTER_GOSSIP_SHARED_FILE, value: /var/lib/shop/shared}
@@ -55,12 +54,11 @@ spec:
             readOnlyRootFilesystem: true
             capabilities: {drop: [ALL]}
           volumeMounts:
-            # Without subPath, which would never show new keys.
-            - {name: keys, mountPath: /etc/shop, readOnly: true}
+            - {name: secret, mountPath: /etc/shop, readOnly: true}
             - {name: state, mountPath: /var/lib/shop}
       volumes:
-        - name: keys
-          secret: {secretName: shop-keys, defaultMode: 0440}
+        - name: secret
+          secret: {secretName: shop-gossip, defaultMode: 0440}
   volumeClaimTemplates:
     - metadata:
         name: state

@@ -10,6 +10,7 @@ import ssl
 import subprocess
 from typing import Any
 
+from lab import Process
 from netns.containers import GATEWAY, Site
 from netns.kubelet import DOMAIN, RESOLVER
 from support.checkout import ROOT
@@ -23,13 +24,29 @@ CONTROLLERS = (
     "deployment,replicaset,statefulset,endpoint,endpointslice,podgc,garbagecollector,"
     "serviceaccount,persistentvolume-binder"
 )
-COREFILE = """.:53 {{
-    bind {address}
+REPLICA = """.:{port} {{
+    bind 127.0.0.1
     kubernetes cluster.local {{
         kubeconfig {kubeconfig} lab
         ttl {ttl}
     }}
     cache 30
+}}
+"""
+# Stands in for kube-proxy, which sends each query to a random replica.
+BALANCER = """.:53 {{
+    bind {address}
+    forward . {replicas}
+}}
+"""
+REPLICA_PORT = 5300
+# Each replica reaches the API server at an address of its own, so that it can be cut off alone.
+API_ADDRESSES = ["127.0.0.2", "127.0.0.3"]
+CUT = """table ip stale {{
+    chain out {{
+        type filter hook output priority 0;
+        ip daddr {address} drop
+    }}
 }}
 """
 
@@ -48,13 +65,36 @@ class ControlPlane:
         client = [f"--kubeconfig={self.kubeconfig}", "--leader-elect=false", "--secure-port=0"]
         self.start("kube-controller-manager", *client, f"--controllers={CONTROLLERS}")
         self.start("kube-scheduler", *client)
-        corefile = COREFILE.format(address=GATEWAY, kubeconfig=self.kubeconfig, ttl=TTL_SECONDS)
-        self.start("coredns", f"-conf={site.file('Corefile', corefile)}")
-        until("CoreDNS answers", lambda: self.resolve("kubernetes"))
+        self.name_servers: list[Process] = []
+        self.serve_dns(TTL_SECONDS, replicas=1)
 
-    def client_settings(self) -> dict[str, Any]:
-        server = f"https://{GATEWAY}:{API_PORT}"
-        cluster = {"server": server, "certificate-authority": str(self.certificate)}
+    def serve_dns(self, ttl: int, replicas: int) -> None:
+        """Replaces all CoreDNS replicas."""
+        for server in self.name_servers:
+            server.close()
+        self.site.lab.switch.nft("table ip stale\ndelete table ip stale\n")
+        ports = range(REPLICA_PORT, REPLICA_PORT + replicas)
+        corefiles = []
+        for port, address in zip(ports, API_ADDRESSES):
+            settings = json.dumps(self.client_settings(address))
+            kubeconfig = self.site.file(f"kubeconfig-{port}", settings)
+            corefiles.append(REPLICA.format(port=port, kubeconfig=kubeconfig, ttl=ttl))
+        backends = " ".join(f"127.0.0.1:{port}" for port in ports)
+        corefiles.append(BALANCER.format(address=GATEWAY, replicas=backends))
+        paths = [self.site.file(f"Corefile-{n}", text) for n, text in enumerate(corefiles)]
+        self.name_servers = [self.start("coredns", f"-conf={path}") for path in paths]
+        until("CoreDNS answers", lambda: all(self.resolve("kubernetes") for _ in range(8)))
+
+    def freeze_replica(self) -> None:
+        """Cuts the second replica off from the API server. It keeps answering with old records."""
+        self.site.lab.switch.nft(CUT.format(address=API_ADDRESSES[1]))
+
+    def client_settings(self, address: str = GATEWAY) -> dict[str, Any]:
+        cluster = {
+            "server": f"https://{address}:{API_PORT}",
+            "tls-server-name": GATEWAY,
+            "certificate-authority": str(self.certificate),
+        }
         return {
             "apiVersion": "v1",
             "kind": "Config",
@@ -64,9 +104,10 @@ class ControlPlane:
             "current-context": "lab",
         }
 
-    def start(self, tool: str, *arguments: str) -> None:
+    def start(self, tool: str, *arguments: str) -> Process:
         log = self.site.file(f"{tool}.log", "")
-        self.site.lab.switch.start(["env", "-i", TOOLS / tool, *arguments], stdout=log, stderr=log)
+        command = ["env", "-i", TOOLS / tool, *arguments]
+        return self.site.lab.switch.start(command, stdout=log, stderr=log)
 
     def start_api_server(self) -> None:
         key = self.site.root / "service-accounts.key"

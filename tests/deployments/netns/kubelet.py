@@ -46,6 +46,8 @@ class Kubernetes:
         self.pods: dict[int, str] = {}
         self.ready: set[int] = set()
         self.has_dns = True
+        # Changes to the manifest's variables. None removes a variable.
+        self.overrides: dict[str, str | None] = {}
 
     def publish(self) -> None:
         """Brings the records of the Service up to date."""
@@ -72,6 +74,9 @@ class Kubernetes:
         name = name or f"{self.workload.name}-{next(self.versions):05x}"
         host = self.schedule(name)
         pod = Container(self.site, host, name, self.workload.program(name))
+        variables = {**pod.program.environment, **self.overrides}
+        pod.program.environment.clear()
+        pod.program.environment.update({key: it for key, it in variables.items() if it is not None})
         pod.write("/etc/resolv.conf", RESOLVER)
         pod.write("/etc/hosts", f"127.0.0.1 localhost\n{self.lab.address(host)} {name}\n")
         (secret,) = self.workload.pod["volumes"]
@@ -84,10 +89,10 @@ class Kubernetes:
         return pod
 
     def project_secret(self, pod: Container) -> Path:
-        """Writes the keys as the kubelet does: into a new folder, to which it then turns a link."""
+        """Writes the Secret as the kubelet does: into a new folder, and then switches a link."""
         (volume,) = self.workload.pod["volumes"]
         folder, version = self.site.folder(f"secret-{pod.host}"), f"..{next(self.versions)}"
-        file = self.site.file(f"{folder.name}/{version}/keys", "\n".join(self.keys) + "\n")
+        file = self.site.file(f"{folder.name}/{version}/secret", "\n".join(self.keys) + "\n")
         own(file, volume["secret"]["defaultMode"], group=self.workload.volume_group())
         data = folder / "..data"
         former = data.resolve() if data.exists() else None
@@ -96,7 +101,7 @@ class Kubernetes:
         if former:
             shutil.rmtree(former)
         else:
-            (folder / "keys").symlink_to("..data/keys")
+            (folder / "secret").symlink_to("..data/secret")
         return folder
 
     def status(self, pod: Container) -> int:

@@ -70,6 +70,12 @@ def rolling_update() -> Lab:
 
 def rotated_secret() -> Lab:
     with kubernetes("rotated_secret", "deployment.yaml", 7) as cluster:
+        # The manual's changes for a cluster that keeps its keys file.
+        cluster.overrides = {
+            "CLUSTER_GOSSIP_SECRET_FILE": None,
+            "CLUSTER_GOSSIP_KEYS_FILE": "/etc/shop/secret",
+            "CLUSTER_GOSSIP_SEAL": "require",
+        }
         start_all(cluster)
         old, new = cluster.keys[0], cluster_gossip.new_key()
         adopted = "keys_file: the keys are"
@@ -226,6 +232,27 @@ def compose() -> Lab:
     return docker.lab
 
 
+def compose_kill() -> Lab:
+    with site("compose_kill", 3) as docker:
+        compose_scale(docker, 3, own(docker.file("keys", cluster_gossip.new_key()), 0o644))
+
+        def leaders() -> list[Container]:
+            return [container for container in docker.running() if container.lines("job starts")]
+
+        (leader,) = until("a container leads", leaders)
+        survivor, other = (container for container in docker.running() if container is not leader)
+        # No event tells that the others have become voters.
+        time.sleep(3)
+        docker.lab.unplug(leader.host, other.host)
+        leader.kill()
+        other.kill()
+        since = time.monotonic()
+        docker.publish([(survivor.host, compose_service()[0])])
+        until("the survivor leads", lambda: survivor.lines("job starts"))
+        docker.lab.figure(f"the survivor leads after {time.monotonic() - since:.1f} s")
+    return docker.lab
+
+
 def start_unit(hosts: Site, host: int, name: str, key: str) -> Container:
     unit = Unit(name)
     service, user = Container(hosts, host, name, unit.program), unit.program.user
@@ -276,5 +303,6 @@ ALL = [
     pods_as_seeds,
     excluded_port,
     compose,
+    compose_kill,
     systemd,
 ]

@@ -44,6 +44,9 @@ class WorkerNodes:
         self.workloads: dict[str, Workload] = {}
         self.pods: dict[str, Pod] = {}
         self.numbers = itertools.count()
+        self.led_at = time.monotonic()
+        # The longest time without a leader, in seconds. Tests reset it.
+        self.vacancy = 0.0
 
     def add_node(self) -> None:
         name = f"node-{next(self.numbers)}"
@@ -81,7 +84,9 @@ class WorkerNodes:
             time.sleep(SYNC_SECONDS)
             for pod in self.plane.call("GET", PODS)["items"]:
                 self.sync(pod)
-            self.leader()
+            if self.leader():
+                self.led_at = time.monotonic()
+            self.vacancy = max(self.vacancy, time.monotonic() - self.led_at)
             return probe()
 
         return until(what, step, 3 * LIMIT_SECONDS)
@@ -110,8 +115,8 @@ class WorkerNodes:
                 self.report(pod)
 
     def read_secret(self) -> None:
-        secret = self.plane.call("GET", "namespaces/default/secrets/shop-keys")
-        self.runtime.keys = base64.b64decode(secret["data"]["keys"]).decode().split()
+        secret = self.plane.call("GET", "namespaces/default/secrets/shop-gossip")
+        self.runtime.keys = base64.b64decode(secret["data"]["secret"]).decode().split()
 
     def start(self, wanted: dict[str, Any]) -> Pod:
         self.read_secret()
@@ -156,5 +161,6 @@ class WorkerNodes:
         for pod in self.pods.values():
             pod.container.kill()
         self.pods.clear()
+        self.runtime.overrides = {}
         self.plane.call("DELETE", f"{PODS}?gracePeriodSeconds=0")
         self.until("DNS lists no pod", lambda: not self.plane.resolve("shop-gossip"))
