@@ -155,6 +155,37 @@ def test_server_gets_sigterm_after_its_endpoint_is_withdrawn(node, server):
 
 
 @posix
+@pytest.mark.parametrize("wait", ["wait()", "asyncio.run(wait_async())"])
+def test_signals_during_the_withdrawal_wait_too_and_keep_their_order(node, wait):
+    code = f"""
+seen = []
+def handler(number, frame):
+    seen.append((signal.Signals(number).name, member.get_own("service:web")))
+signal.signal(signal.SIGINT, handler)
+signal.signal(signal.SIGTERM, handler)
+member = join()
+member.register_service("web", "http://web", probe=False)
+while not member.get_own("service:web"):
+    time.sleep(0.01)
+def stop():
+    signal.raise_signal(signal.SIGINT)
+    signal.raise_signal(signal.SIGTERM)
+def wait():
+    stop()
+    while len(seen) < 2:
+        time.sleep(0.01)
+async def wait_async():
+    stop()
+    while len(seen) < 2:
+        await asyncio.sleep(0.01)
+{wait}
+print(seen)
+"""
+    child = program(JOIN + code, node.setting("cluster"), node.address)
+    assert ending(child) == (0, "[('SIGINT', None), ('SIGTERM', None)]\n", "")
+
+
+@posix
 @pytest.mark.slow
 def test_sigterm_without_a_handler_waits_for_the_running_slot(node):
     code = """

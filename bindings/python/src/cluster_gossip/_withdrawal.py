@@ -8,21 +8,58 @@ from __future__ import annotations
 
 import _thread
 import contextlib
-import functools
 import os
 import signal
 import weakref
+from collections import deque
 from types import FrameType
-from typing import Callable
+from typing import TYPE_CHECKING, Callable
 
 from . import _signals, _termination
 from ._open_node import OpenNode
 from ._threads import running_loop
 
+if TYPE_CHECKING:
+    from asyncio import AbstractEventLoop
+
 Handler = Callable[[int, "FrameType | None"], object]
 
 #: The nodes that no signal has withdrawn yet.
 _nodes: weakref.WeakSet[OpenNode] = weakref.WeakSet()
+
+
+class _HeldSignals:
+    """The signals that arrive during a withdrawal.
+
+    One stop often sends several: systemd signals all processes, and the server's master then does
+    too. Their order matters, because uvicorn takes a SIGINT after a SIGTERM for a forced exit.
+    """
+
+    def __init__(self) -> None:
+        self.is_withdrawing = False
+        self.queue: deque[tuple[Handler, int]] = deque()
+
+    def release(self) -> None:
+        while self.queue:
+            handler, number = self.queue.popleft()
+            handler(number, None)
+
+    def withdraw(self, nodes: list[OpenNode], loop: AbstractEventLoop | None) -> None:
+        """Runs on its own thread, and then has the main thread release the signals."""
+        _signals.block()
+        for node in nodes:
+            node._library.gossip_withdraw(node._handle)
+        self.is_withdrawing = False
+        # A later signal may have released them, and the loop may be closed.
+        with contextlib.suppress(IndexError, RuntimeError):
+            if loop is None:
+                _send(self.queue.pop()[1])
+            else:
+                # Not another signal, because the loop's own handlers have seen them all.
+                loop.call_soon_threadsafe(self.release)
+
+
+_held = _HeldSignals()
 
 
 class _Chained:
@@ -32,29 +69,20 @@ class _Chained:
         self._handler = handler
 
     def __call__(self, number: int, frame: FrameType | None) -> None:
-        # Taking the nodes lets a second signal through at once.
         nodes = list(_nodes)
         _nodes.clear()
         for node in nodes:
             node._library.gossip_stop_jobs(node._handle, 0)
-        if not any(node._registrations for node in nodes):
+        if any(node._registrations for node in nodes):
+            _held.is_withdrawing = True
+            _held.queue.append((self._handler, number))
+            # The server must keep serving meanwhile. Thread.start would wait, which gevent forbids.
+            _thread.start_new_thread(_held.withdraw, (nodes, running_loop()))
+        elif _held.is_withdrawing:
+            _held.queue.append((self._handler, number))
+        else:
+            _held.release()
             self._handler(number, frame)
-            return
-        resume: Callable[[], object] = functools.partial(_send, number)
-        if (loop := running_loop()) is not None:
-            # Not a second signal, because the loop's own handlers have seen the first.
-            resume = functools.partial(loop.call_soon_threadsafe, self._handler, number, None)
-        # The server must keep serving meanwhile. Thread.start would wait, which gevent forbids.
-        _thread.start_new_thread(_withdraw, (nodes, resume))
-
-
-def _withdraw(nodes: list[OpenNode], resume: Callable[[], object]) -> None:
-    _signals.block()
-    for node in nodes:
-        node._library.gossip_withdraw(node._handle)
-    # Fails if the loop was closed meanwhile.
-    with contextlib.suppress(RuntimeError):
-        resume()
 
 
 def _send(number: int) -> None:
