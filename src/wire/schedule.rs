@@ -15,6 +15,8 @@ pub struct ScheduleRecord {
     pub done: i64,
     /// The next slot to start.
     pub next: i64,
+    /// A slot that is due even if the expression no longer has it, until it needs no attempt.
+    pub owed: i64,
     /// The term of the latest attempt, until its outcome is recorded.
     pub term: i64,
     /// Number of attempts since the last success.
@@ -38,10 +40,11 @@ impl ScheduleRecord {
         ]
     }
 
-    fn numbers(&mut self) -> [(&'static str, &mut i64); 7] {
+    fn numbers(&mut self) -> [(&'static str, &mut i64); 8] {
         [
             ("done_ms", &mut self.done),
             ("next_ms", &mut self.next),
+            ("owed_ms", &mut self.owed),
             ("term", &mut self.term),
             ("attempts", &mut self.attempts),
             ("started_ms", &mut self.started),
@@ -91,7 +94,8 @@ mod tests {
     fn record_has_a_stable_text_and_survives_unknown_fields() {
         let text = r#"{"schedule":"0 3 * * *","timezone":"UTC","error":"no \"db\"","done_ms":1,"#
             .to_owned()
-            + r#""next_ms":2,"term":3,"attempts":4,"started_ms":5,"succeeded_ms":6,"failed_ms":7}"#;
+            + r#""next_ms":2,"owed_ms":0,"term":3,"#
+            + r#""attempts":4,"started_ms":5,"succeeded_ms":6,"failed_ms":7}"#;
         let record = ScheduleRecord::decode(&text).unwrap();
         assert_eq!((record.done, record.failed, record.error.as_str()), (1, 7, "no \"db\""));
         assert_eq!(record.clone().encode(), text);

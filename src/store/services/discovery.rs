@@ -180,7 +180,7 @@ impl Store {
         let describe = |view: &EntryView| {
             let ((state, endpoint, reason), head) = (read(view)?, view.entry.head());
             let (endpoint, reason) = (endpoint.to_owned(), reason.to_owned());
-            let (member, age) = (head.life.id.as_str().to_owned(), view.age());
+            let (member, age) = (head.life.id.as_str().to_owned(), now.since(head.written()));
             Some((member.clone(), ServiceEndpoint { member, endpoint, state, reason, age }))
         };
         entries.iter().filter_map(describe).collect::<BTreeMap<_, _>>().into_values().collect()

@@ -88,7 +88,11 @@ impl Step<'_> {
     fn latest(&self) -> Option<ScheduleRecord> {
         let stored = self.store.schedule_record(self.now, &self.seat.name);
         let progress = |it: &ScheduleRecord| {
-            (!is_from_the_future(it, self.wall_ms()), it.done, it.started.max(it.failed))
+            (
+                !is_from_the_future(it, self.wall_ms()),
+                it.done,
+                it.started.max(it.failed).max(it.succeeded),
+            )
         };
         self.memory.written.clone().into_iter().chain(stored).max_by_key(progress)
     }
@@ -98,7 +102,9 @@ impl Step<'_> {
         let is_latest = latest.as_ref().is_none_or(|it| it.term == attempt.term.cast_signed());
         let mut record = self.schedule.adopt(latest, now);
         let error = match attempt.outcome {
-            Some(Outcome::Succeeded) if attempt.slot > record.done => {
+            Some(Outcome::Succeeded)
+                if attempt.slot > record.done || attempt.slot == record.owed =>
+            {
                 self.schedule.complete(&mut record, attempt.slot);
                 record.succeeded = now;
                 return self.write(record);

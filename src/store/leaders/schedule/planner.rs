@@ -68,22 +68,27 @@ impl Schedule {
             }
             Some(mut known) => {
                 // Suppose that a deploy at 10:00 moves a nightly job from 3:00 to 5:00. The slot of
-                // 5:00 today was never due, unless the run of 3:00 is still owed.
-                let is_changed = (&*known.schedule, &*known.timezone) != (expression, zone);
-                if is_changed && known.next > registered && known.attempts == 0 {
+                // 5:00 today was never due, but that of 3:00 may still be owed.
+                if (&*known.schedule, &*known.timezone) != (expression, zone) {
+                    if known.owed == 0 && known.next <= now {
+                        known.owed = known.next;
+                    }
                     known.done = known.done.max(registered);
                 }
                 known
             }
         };
         (record.schedule, record.timezone) = (expression.to_owned(), zone.to_owned());
-        (record.next, record.term) = (self.first_after(record.done), 0);
+        let is_behind = (1..=record.done).contains(&record.owed);
+        record.next = if is_behind { record.owed } else { self.first_after(record.done) };
+        record.term = 0;
         record
     }
 
     /// What to do now. All slots that are due count as the last of them.
     pub(super) fn action(&self, record: &ScheduleRecord, now: i64) -> Action {
-        let Some(slot) = self.timetable.last_between(record.done, now) else {
+        let owed = Some(record.owed).filter(|slot| (1..=now).contains(slot));
+        let Some(slot) = self.timetable.last_between(record.done, now).max(owed) else {
             return Action::Wait { until: record.next };
         };
         if self.deadline.is_some_and(|deadline| now - slot > millis(deadline)) {
@@ -105,12 +110,15 @@ impl Schedule {
     pub(super) fn start(&self, record: &mut ScheduleRecord, (slot, term): (i64, u64), now: i64) {
         record.attempts = record.attempts.saturating_add(1);
         (record.started, record.term) = (now, term.cast_signed());
-        record.next = self.first_after(slot);
+        (record.owed, record.next) = (slot, self.first_after(slot.max(record.done)));
     }
 
     /// Notes that a slot needs no further attempt.
     pub(super) fn complete(&self, record: &mut ScheduleRecord, slot: i64) {
         (record.done, record.attempts) = (record.done.max(slot), 0);
+        if record.owed <= slot {
+            record.owed = 0;
+        }
         record.next = self.first_after(record.done);
     }
 }
@@ -187,8 +195,19 @@ mod tests {
         let now = DAY + 10 * HOUR;
         let until = 2 * DAY + 5 * HOUR;
         assert_eq!(action(&schedule("0 5 * * *", now), &record, now), Action::Wait { until });
-        let next_day = schedule("0 5 * * *", now + DAY);
-        assert_eq!(action(&next_day, &record, now + DAY), Action::Start { slot: until });
+        let (now, slot) = (now + DAY, 2 * DAY + 3 * HOUR);
+        let mut failed = record.clone();
+        nightly().0.start(&mut failed, (slot, 7), slot);
+        for owing in [record, failed] {
+            for expression in ["0 5 * * *", "0 3 1 2 *"] {
+                let changed = schedule(expression, now);
+                let mut adopted = changed.adopt(Some(owing.clone()), now);
+                assert_eq!(action(&changed, &adopted, now), Action::Start { slot });
+                changed.complete(&mut adopted, slot);
+                let until = changed.first_after(now);
+                assert_eq!(action(&changed, &adopted, now), Action::Wait { until });
+            }
+        }
     }
 
     #[test]
