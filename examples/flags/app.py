@@ -23,6 +23,7 @@ from fastapi.responses import JSONResponse
 DEFAULT_FLAGS = {"sale": False}
 SHARED_FILE = os.getenv("CLUSTER_GOSSIP_SHARED_FILE", "flags.db")
 CACHE_TTL = float(os.getenv("CACHE_TTL", "60"))
+URL = os.getenv("URL", "http://:8000")  # without a host, it gets the address of this host
 REPORT_SCHEDULE = os.getenv("REPORT_SCHEDULE", "10s")
 STARTUP_TIMEOUT = 15  # longer than bootstrap_timeout
 WRITE_TIMEOUT = 5
@@ -56,6 +57,7 @@ async def lifespan(app: FastAPI) -> AsyncIterator[dict[str, Worker]]:
         # The wait is bounded because uvicorn does not act on SIGTERM in the meantime.
         with suppress(TimeoutError):
             await node.wait_listening_async(STARTUP_TIMEOUT)
+        node.register_service("prices", URL, check=database.is_up)
         yield {"worker": Worker(node, prices)}
     await asyncio.gather(listener, counter)
 

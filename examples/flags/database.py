@@ -25,6 +25,10 @@ async def create_tables() -> None:
     await _query("CREATE INDEX IF NOT EXISTS reports_by_term ON reports (term)")
 
 
+async def is_up() -> bool:
+    return await _query("SELECT count(*) FROM prices") is not None
+
+
 async def load_price(product: str) -> int | None:
     row = await _query("SELECT cents FROM prices WHERE product = ?", product)
     return row[0] if row else None

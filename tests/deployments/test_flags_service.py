@@ -76,6 +76,7 @@ class Replica:
         }
         with socket.create_server(("127.0.0.1", 0)) as listener:
             self.address = listener.getsockname()
+            self.url = environment["URL"] = f"http://127.0.0.1:{self.address[1]}"
             command = [PROGRAMS / "uvicorn", *OPTIONS.split(), "--app-dir", EXAMPLE]
             self.process = Process(
                 [*command, f"--workers={service.workers}", f"--fd={listener.fileno()}", "app:app"],
@@ -358,6 +359,8 @@ def test_flag_of_another_type_is_off_and_logged(service: Service, capfd) -> None
     service.change_price_unannounced("tea", 100)
     with Node(cluster=service.cluster, bind="127.0.0.1:0", seeds=service.ranges[0]) as operator:
         operator.wait_synced(LIMIT_SECONDS)
+        endpoints = until("the service is registered", operator.service("prices").endpoints)
+        assert endpoints == [service.serving[0].url]
         for value, cents in (True, 90), ("ture", 100):
             operator.share("flags/sale", value)
             service.until_all("/prices/tea", {"cents": cents})

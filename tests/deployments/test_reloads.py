@@ -151,6 +151,7 @@ def gunicorn(folder, env, log):
     folder.mkdir()
     example = ROOT / "examples" / "flags"
     with socket.create_server(("127.0.0.1", 0)) as listener:
+        url = f"http://127.0.0.1:{listener.getsockname()[1]}"
         command = [
             ROOT / "build" / "venv-servers" / "bin" / "gunicorn",
             *("--workers=2", "--worker-class=asgi", "--timeout=600"),
@@ -159,7 +160,7 @@ def gunicorn(folder, env, log):
         process = subprocess.Popen(
             command,
             cwd=folder,
-            env={**env, "HOME": str(folder), "XDG_RUNTIME_DIR": str(folder)},
+            env={**env, "HOME": str(folder), "XDG_RUNTIME_DIR": str(folder), "URL": url},
             pass_fds=[listener.fileno()],
             stderr=log,
             start_new_session=True,
