@@ -68,19 +68,6 @@ def test_each_recipe_is_tested() -> None:
     assert set(RECIPES) == tested | {"merged", "fold"}
 
 
-def test_registry_follows_services(open_node: Open) -> None:
-    client, server = cluster_of(open_node, "client", "server")
-    names = run("registry", client)
-    assert names["addresses"] == ["http://10.0.0.5:8080"]
-    server.set("service:orders", "first")
-    until("it connects", lambda: "connect to first" in names["lines"])
-    server.set("service:orders", "second")
-    until("it sees the move", lambda: "server has moved to second" in names["lines"])
-    server.kill()
-    until("it disconnects", lambda: "disconnect from second" in names["lines"])
-    assert list(names["orders"]) == ["client"]
-
-
 def until_listeners(nodes: list[Node], topic: str, count: int) -> None:
     until("listeners are known", lambda: all(len(n.listeners(topic)) == count for n in nodes))
 

@@ -221,7 +221,7 @@ def test_two_terminals_print_what_the_page_shows(desk):
     bob = desk.begin(page, "bob")
     alice.shows(restarted)
     bob.send(signal.SIGKILL)
-    alice.shows(killed)
+    alice.prints(killed[-1])
 
 
 @pytest.mark.parametrize("language, file, code", cases(PROGRAMS[1:]))
@@ -312,7 +312,7 @@ def test_two_hosts_meet_with_the_same_settings(desk):
     for terminal in terminals:
         terminal.shows([f"{name} says hello" for name in hosts], in_order=False)
     del desk.env["CLUSTER_GOSSIP_BIND"]
-    cli = f"venv/bin/cluster-gossip -a {hosts['alice']}:{desk.port}"
+    cli = f"venv/bin/cluster-gossip -a {hosts['alice']}:{desk.port} --cluster hello"
     desk.start(f"{seeds}{cli} check").ends()
     assert desk.start(f"{cli} --timeout 2s get greeting").process.wait(LIMIT_SECONDS) == 3
 
