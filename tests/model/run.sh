@@ -7,9 +7,9 @@ tree=$root/build/model/tree
 # Builds the checker from a copy of the sources, with the given patch if any.
 build() {
     rm -rf "$tree"
-    mkdir -p "$tree/tests/model" "$tree"/src/{engine/coordination,model}
+    mkdir -p "$tree/tests/model" "$tree"/src/{engine/coordination,engine/members,model}
     # Only the files that tools/suites/table lists as this suite's inputs.
-    for path in engine/coordination/leases model/voters.rs time.rs; do
+    for path in engine/coordination/leases engine/members/registry model/voters.rs time.rs; do
         cp -r "$root/src/$path" "$tree/src/$path"
     done
     cp -r "$root"/tests/model/{Cargo.toml,Cargo.lock,src} "$tree/tests/model"

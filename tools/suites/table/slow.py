@@ -184,6 +184,7 @@ def search() -> Step:
 
 def slow_checks() -> list[Step]:
     model = "tests/model/ src/engine/coordination/leases/ src/model/voters.rs src/time.rs"
+    model += " src/engine/members/registry/"
     return [
         *(
             script(
