@@ -457,7 +457,8 @@ fn metrics_in(text: &str) -> Vec<&str> {
 
 #[test]
 fn alerts_dashboard_and_docs_name_existing_metrics() {
-    let metrics = open(&[]).metrics().unwrap().to_string();
+    let forms = ["off", "on"].map(|flat| open(&[("prometheus_flat", flat)]).metrics().unwrap());
+    let metrics = forms.map(|form| form.to_string()).concat();
     let read = |file: &str| {
         std::fs::read_to_string(format!("{}/docs/{file}", env!("CARGO_MANIFEST_DIR"))).unwrap()
     };

@@ -2,6 +2,7 @@
 
 import base64
 import os
+import sys
 import time
 
 from netns.addresses import add_network, advertised
@@ -187,7 +188,43 @@ def loopback_name() -> Lab:
         return lab
 
 
+DESCRIBE = """
+import sys, time, cluster_gossip
+node = cluster_gossip.Node(registry=sys.argv[1], defaults=sys.argv[2], bind=sys.argv[3], seal="off")
+node.on_change(lambda it: print(it.text, flush=True), kinds=cluster_gossip.Kind.WARNING)
+while "  listed" not in node.describe():
+    time.sleep(0.05)
+print(node.describe(), flush=True)
+sys.stdin.read()
+"""
+
+
+def registry_names() -> Lab:
+    """/etc/hosts has the host's own name at 127.0.1.1, and disagrees with DNS about the service."""
+    with Lab("registrynames", 1) as lab:
+        records = [f"host-record={name}.test,{lab.address(2)}" for name in ("shop", "h2")]
+        name_server(lab, f"nameserver {SERVER}\n", "local-ttl=77", *records)
+        hosts, members = BUILD / "registrynames.etc-hosts", BUILD / "registrynames.members"
+        hosts.write_text(f"127.0.1.1 h1.test\n{lab.address(3)} shop.test\n")
+        members.write_text("h1.test\nh2.test\n")
+
+        def shows(registry: str, level: int, *parts: str) -> None:
+            output = BUILD / "registrynames.output"
+            output.write_text("")
+            mount = ["unshare", "--mount", "sh", "-ec", 'mount --bind "$0" /etc/hosts; exec "$@"']
+            program = [sys.executable, "-c", DESCRIBE, registry, str(level), lab.address(1)]
+            with lab.start(1, [*mount, hosts, *program], stdout=output):
+                for part in parts:
+                    until(part, lambda part=part: part in output.read_text())
+
+        shows(f"file+{members}", 1, f"listed {lab.address(1)}: member", "TTL 77 s")
+        shows("shop.test", 1, f"listed {lab.address(2)}:", "this node uses DNS")
+        shows("shop.test", 2, f"listed {lab.address(3)}:", "this node uses /etc/hosts")
+        return lab
+
+
 ALL = [
+    registry_names,
     dead_name_server,
     hanging_names,
     srv_records,

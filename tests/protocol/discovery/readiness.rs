@@ -226,6 +226,21 @@ fn workers_on_a_partitioned_host_never_bootstrap_with_a_timeout_of_zero() {
 }
 
 #[test]
+fn workers_whose_host_is_no_seed_wait_like_one_node_at_level_2() {
+    for level in [1, 2] {
+        let mut world = with_value(0, b"on");
+        world.base.defaults = level;
+        world.partition(&[0]);
+        let sibling = "10.9.9.9:4711";
+        let first = start_at(&mut world, sibling.parse().unwrap(), &["10.0.0.0:4000"]);
+        let second =
+            start_at(&mut world, ([10, 9, 9, 9], 4712).into(), &["10.0.0.0:4000", sibling]);
+        world.run(60 * SECOND);
+        assert_eq!([first, second].map(|worker| is_synced(&world, worker)), [level == 1; 2]);
+    }
+}
+
+#[test]
 fn seeds_on_two_hosts_wait_the_default_time_for_a_third_with_a_timeout_of_zero() {
     let mut world = deployment(0);
     world.base.bootstrap_timeout = Duration::ZERO;
