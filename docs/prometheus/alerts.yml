@@ -164,7 +164,7 @@ groups:
         annotations:
           summary: "the service {{ $labels.service_name }} has no healthy endpoint"
           description: "Check its dependencies. `cluster-gossip services` shows the reasons."
-      # The last clause of these three is for flat names and OpenTelemetry, which have only totals.
+      # The last clause of these three is for the flat names, which have only totals.
       - alert: GossipEndpointUnhealthy
         expr: >-
           max by (job, service_name)

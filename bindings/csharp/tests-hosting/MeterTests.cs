@@ -46,9 +46,15 @@ namespace ClusterGossip.Tests
             // Only `serve` has these metrics. The monitoring suite checks them there.
             string[] dashboard =
                 { "findings", "finding", "service_members", "service_members_expected" };
-            // The alerts on these labeled series fall back to totals, which the meter has.
-            string[] labeled = { "service_endpoints", "schedule_failing", "schedule_overdue" };
-            used = used.Except(dashboard.Concat(labeled).Select(name => Prefix + name)).ToArray();
+            // The alerts fall back to these totals, which only the flat names have.
+            string[] flat =
+                { "service_endpoints_unhealthy", "schedules_failing", "schedules_overdue" };
+            used = used.Except(dashboard.Concat(flat).Select(name => Prefix + name)).ToArray();
+            Node node = host.Services.GetRequiredService<Node>();
+            node.RegisterService("web", "somewhere");
+            node.Schedule("report", "1h", (_, _) => System.Threading.Tasks.Task.CompletedTask);
+            Until("the schedule has series", () => exporter.Collect().Keys.Any(
+                key => key.StartsWith(Prefix + "schedule_failing", StringComparison.Ordinal)));
             Check.Equal(Array.Empty<string>(),
                 used.Except(exporter.Instruments.Select(each => each.Name)));
         }
