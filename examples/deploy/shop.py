@@ -79,7 +79,8 @@ def main() -> None:
     # The end of this block leaves the cluster.
     with open_node() as node:
         node.on_change(log_member, kinds=Kind.MEMBERS, initial=True)
-        threading.Thread(target=node.run_as_leader, args=["clean-up", clean_up], daemon=True).start()
+        job = ["clean-up", clean_up]
+        threading.Thread(target=node.run_as_leader, args=job, daemon=True).start()
         serve(node, int(os.environ.get("HTTP_PORT", "8080")))
 
 

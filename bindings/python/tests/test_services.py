@@ -37,7 +37,7 @@ async def is_cancelled():
 FAILING_CHECKS = [
     (raises, "no database"),
     (raises_async, "no database"),
-    (lambda: raises_async(), "no database"),  # noqa: PLW0108 (not a coroutine function)
+    (lambda: raises_async(), "no database"),  # not a coroutine function
     (lambda: False, "returned False"),
     (hangs, "did not return"),
     (is_cancelled, "was cancelled"),
