@@ -297,7 +297,7 @@ def test_encryption_settings_of_a_recipe_refuse_a_keyless_client(
     (tmp_path / "keys").write_text(new_key())
     text = re.sub(r"(?m)(^|\s)(#|//) .*", "", RECIPES[name].lower())
     settings = {}
-    if re.search(r'secret"? ?[=:] ?[^ {]', text):
+    if re.search(r'secret"? ?[=:] ?[^ {]|\.secret\(', text):
         settings["secret"] = SECRET
     if re.search(r"keys[-_]?file", text):
         settings["keys_file"] = str(tmp_path / "keys")

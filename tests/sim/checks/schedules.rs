@@ -151,7 +151,13 @@ impl Schedulers {
     fn check_record(&self, world: &World, node: usize) -> Result<(), String> {
         let Some(record) = record(world, node) else { return Ok(()) };
         let has_run = |run: &Run| run.slot == record.done && run.has_succeeded;
-        if self.registrations.contains(&record.done) || self.runs.iter().rev().any(has_run) {
+        // The manual lets a leader start over if the record is over an hour ahead of its clock.
+        let is_restarted =
+            record.succeeded == 0 && world.nodes.iter().any(|node| node.back_ms >= 3_600_000);
+        if is_restarted
+            || self.registrations.contains(&record.done)
+            || self.runs.iter().rev().any(has_run)
+        {
             return Ok(());
         }
         Err(format!("schedules: {node} has the record {record:?}, but that slot has not succeeded"))
@@ -163,13 +169,22 @@ impl Schedulers {
         runs.map(|run| run.slot).collect()
     }
 
-    /// Checks that a run has succeeded since the recovery, unless most voters have vanished.
+    /// Checks that a run has succeeded since the recovery. The manual has two exceptions: most
+    /// voters have vanished, or the leader's clock is behind the record.
     pub fn at_rest(&self, world: &World) -> Result<(), String> {
         let members = world.members().into_iter();
         let reasons: Vec<_> =
             members.map(|n| world.nodes[n].engine.explain_candidacy(NAME)).collect();
         let lacks_voters = reasons.iter().all(|why| why.contains("cannot be reached"));
-        if self.succeeded_since(self.recovered_at).is_empty() && !lacks_voters {
+        let waits_for_clock = world.members().into_iter().any(|number| {
+            let node = &world.nodes[number];
+            let leads = reasons
+                .iter()
+                .any(|why| why.starts_with(&format!("member {} is the leader", node.id)));
+            let now = (node.clocks(world.now).wall_us / 1000).cast_signed();
+            leads && record(world, number).is_some_and(|record| now < record.done)
+        });
+        if self.succeeded_since(self.recovered_at).is_empty() && !lacks_voters && !waits_for_clock {
             return Err(format!("schedules: no run has succeeded: {reasons:?}"));
         }
         Ok(())
