@@ -5,7 +5,6 @@ import (
 	"errors"
 	"log/slog"
 	"net"
-	"os"
 	"strings"
 	"testing"
 	"time"
@@ -22,13 +21,6 @@ func join(ctx context.Context, t testing.TB) *cg.Node {
 	must(t, err)
 	t.Cleanup(func() { node.Close() })
 	return node
-}
-
-// slow skips a test that waits for one of the library's fixed time limits.
-func slow(t *testing.T) {
-	if os.Getenv("TEST_ALL") == "" {
-		t.Skip("slow; set TEST_ALL=1")
-	}
 }
 
 // next receives from a channel, or waits until it is closed.
@@ -78,13 +70,6 @@ func TestJoinEndsWithItsContext(t *testing.T) {
 	if node != nil || !errors.Is(err, context.DeadlineExceeded) {
 		t.Fatal(node, err)
 	}
-}
-
-func TestJoinExplainsItsTimeout(t *testing.T) {
-	slow(t)
-	config := neverSynced(t)
-	_, err := cg.Join(patient(t), cluster(), config)
-	failsWith(t, err, cg.ErrTimeout, config["seeds"].(string))
 }
 
 // lineChannel receives the lines of a logger, and drops those that do not fit.

@@ -7,9 +7,7 @@ import (
 	"runtime"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"testing"
-	"time"
 
 	cg "github.com/cluster-gossip/cluster-gossip/bindings/go"
 )
@@ -128,25 +126,6 @@ func TestRegistrationCloseCancelsACheckWithoutWaiting(t *testing.T) {
 	if ctx.Err() == nil {
 		t.Error("the check is not canceled")
 	}
-}
-
-func TestHungCheckTimesOutAndDoesNotPileUp(t *testing.T) {
-	slow(t)
-	var calls atomic.Int32
-	node, release := join(patient(t), t), make(chan struct{})
-	_, err := node.RegisterService("web", "x", cg.Check(func(context.Context) error {
-		calls.Add(1)
-		<-release
-		return nil
-	}))
-	must(t, err)
-	untilReason(t, node, "web", "did not return within 5s")
-	time.Sleep(3 * time.Second) // More than the pause between checks.
-	if calls.Load() != 1 {
-		t.Error("checks pile up:", calls.Load())
-	}
-	close(release)
-	until(t, "it is published", func() bool { return isPublished(node, "web") })
 }
 
 func BenchmarkPick(b *testing.B) {

@@ -3,7 +3,7 @@
 #
 #     bindings/go/test.sh [ARGUMENT OF go test...]
 #
-# TEST_ALL=1 adds what takes long to build: the race detector, and the modules with dependencies.
+# TEST_ALL=1 adds the slow tests, the race detector, and the modules with dependencies.
 # The last line is "N passed, N failed, N skipped". gofmt and each go vet count as a test.
 set -uo pipefail
 cd "$(dirname "$0")" || exit
@@ -42,9 +42,9 @@ tests() {
 modules=(. ../../examples/{cache,demo/go} ../../tests/conformance/{peers,guests}/go)
 [[ ! ${TEST_ALL:-} ]] || modules+=(pb prom protoactor)
 for module in "${modules[@]}"; do
-    count go vet -C "$module" ./...
+    count go vet -C "$module" -tags slow ./...
 done
-tests . ${TEST_ALL:+-race} "$@"
+tests . ${TEST_ALL:+-race -tags slow} "$@"
 tests ../../examples/cache ${TEST_ALL:+-race} "$@"
 if [[ ${TEST_ALL:-} ]]; then
     tests pb -race "$@"
