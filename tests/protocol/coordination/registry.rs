@@ -68,6 +68,24 @@ fn election_survives_each_incident_of_real_dns() {
 }
 
 #[test]
+fn replaced_leader_among_exactly_eight_pods_does_not_take_the_answer_for_partial() {
+    for seed in seeds(4) {
+        let mut world = deployment(seed, 1);
+        for pod in 1..8 {
+            world.start(&format!("p{pod}"), &[0], |s| s.registry = REGISTRY.to_owned());
+        }
+        world.run(LONG);
+        // The leader still reaches its name server, and its peers when it is first omitted.
+        omit(&mut world, 0);
+        world.start("replacement", &[1], |s| s.registry = REGISTRY.to_owned());
+        world.run(5 * SECOND);
+        world.partition(&[0]);
+        world.run(LONG);
+        assert!(world.leaders(NAME).is_empty(), "seed {seed}");
+    }
+}
+
+#[test]
 fn retiring_a_listed_address_lets_a_restarted_cluster_elect() {
     let mut world = deployment(0, 3);
     world.registry.removal_delay = 100 * LONG;

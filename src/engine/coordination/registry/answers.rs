@@ -33,7 +33,7 @@ pub(super) struct Answers {
     /// The highest TTL so far, because a cache reports only the time that remains.
     ttl_max: Option<Duration>,
     records_max: usize,
-    /// An answer with [`RECORDS_CAP`] records has listed some live members, and omitted others.
+    /// An answer with [`RECORDS_CAP`] records has listed a live member, and omitted a peer.
     has_shown_cap: bool,
 }
 
@@ -106,8 +106,12 @@ impl Answers {
         }
         // Without this, two name servers would take turns to list and to omit each new pod.
         let is_established = self.listed.is_some_and(|(_, since)| since + self.lag(cx) <= cx.now);
-        let expected = known.iter().copied().chain(is_established.then_some(own));
-        let is_partial = self.is_partial(cx, expected);
+        let is_full = self.is_full(cx);
+        // This node's own absence proves no cap, because it may have been replaced.
+        let is_omitted = |at: &SocketAddr| !self.last.contains(*at);
+        let lists_any = is_listed || !known.iter().all(is_omitted);
+        self.has_shown_cap |= is_full && lists_any && known.iter().any(is_omitted);
+        let is_partial = is_full && self.has_shown_cap;
         if is_partial || is_listed {
             self.omitted_since = None;
             self.standing = if is_partial { Standing::Unknown } else { Standing::Listed };
@@ -115,20 +119,17 @@ impl Answers {
             self.standing = Standing::NeverListed;
         } else if is_established && self.standing != Standing::Unlisted {
             let is_final = *self.omitted_since.get_or_insert(cx.now) + self.ttl(cx) <= asked_at;
-            self.standing = if is_final { Standing::Unlisted } else { Standing::Omitted };
+            self.standing =
+                if is_final && !is_full { Standing::Unlisted } else { Standing::Omitted };
         }
     }
 
-    /// The size alone proves nothing, because a Deployment may have exactly that many pods.
-    fn is_partial(&mut self, cx: &Context, expected: impl Iterator<Item = SocketAddr>) -> bool {
+    /// Whether the last answer may have been cut off. Its size alone proves nothing, because a
+    /// Deployment may have exactly that many pods.
+    fn is_full(&mut self, cx: &Context) -> bool {
         let is_ipv4 = cx.members.local().claim.address.is_ipv4();
         let count = self.last.endpoints.iter().filter(|it| it.address.is_ipv4() == is_ipv4).count();
         self.records_max = self.records_max.max(count);
-        if count != RECORDS_CAP || self.records_max > count || cx.settings.is_registry_a_file() {
-            return false;
-        }
-        let (listed, omitted): (Vec<_>, Vec<_>) = expected.partition(|at| self.last.contains(*at));
-        self.has_shown_cap |= !listed.is_empty() && !omitted.is_empty();
-        self.has_shown_cap
+        count == RECORDS_CAP && self.records_max == count && !cx.settings.is_registry_a_file()
     }
 }

@@ -100,6 +100,8 @@ impl Coverage {
                 gap.doubtful_from = gap.doubtful_from.max(at + lag);
                 gap.is_vacated = true;
             }
+            // No cache lists an address for this long after it was vacated, so it may be reused.
+            gap.is_vacated &= now.since(gap.doubtful_from) < lag;
             self.gaps.insert(*endpoint, gap);
         }
     }
