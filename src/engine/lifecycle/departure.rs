@@ -18,6 +18,7 @@ use crate::engine::link::outbox::Target;
 use crate::engine::members::claim::shared_tags;
 use crate::engine::members::member::Member;
 use crate::engine::membership::inform;
+use crate::engine::membership::last_append;
 use crate::engine::membership::{local, update};
 use crate::engine::messaging::Messaging;
 use crate::error::Status;
@@ -112,7 +113,7 @@ impl Departure {
     ) -> Departure {
         cx.set_state(NodeState::Leaving, "leave was called");
         let now = cx.now;
-        let tags = messaging.tags_of_departure(cx);
+        let tags = last_append::add_tag(cx, messaging.tags_of_departure(cx));
         cx.members.edit_claim(cx.me(), |claim| {
             if *claim.tags != tags {
                 claim.contact_mut().tags = shared_tags(&tags);

@@ -22,6 +22,7 @@ pub(in crate::engine) mod follow;
 pub(in crate::engine) mod inform;
 pub(in crate::engine) mod isolation;
 pub(in crate::engine) mod key_proofs;
+pub(in crate::engine) mod last_append;
 pub(in crate::engine) mod local;
 pub(in crate::engine) mod merge;
 pub(in crate::engine) mod newcomer;

@@ -7,7 +7,7 @@ use crate::engine::log::Known;
 use crate::engine::membership::{orphans, removal, update};
 use crate::error::Status;
 use crate::model::event::{Level, kind};
-use crate::model::{Claim, LifeId, MemberStatus, NodeState};
+use crate::model::{Claim, LifeId, NodeState};
 
 /// Adds a newcomer, or the later life of `former`. `returned`: highest known number of its entries,
 /// if it had departed.
@@ -34,10 +34,7 @@ pub(super) fn add(cx: &mut Context, claim: Claim, former: Option<LifeId>, return
     if cx.members.vacated.contains(&address) {
         // A job with a fixed port must not erase the journal of its previous run.
         let publishers = cx.store.journal_owners();
-        let is_kept = |old: &Claim| {
-            Some(old.nonce) == former
-                || old.status == MemberStatus::Left && publishers.contains(&old.nonce)
-        };
+        let is_kept = |old: &Claim| Some(old.nonce) == former || publishers.contains(&old.nonce);
         removal::end_grace(cx, |m| m.claim.address == address && !is_kept(&m.claim));
     }
     cx.members.insert(claim);

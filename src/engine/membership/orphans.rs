@@ -22,10 +22,12 @@ pub(crate) fn adopt(cx: &mut Context, record: &Record) -> bool {
     if cx.members.get(life).is_some() {
         return cx.members.role_of(life).is_listed();
     }
-    // A former member was removed here on purpose.
-    let is_known = cx.members.was_member(life)
+    let former = removal::latest_life(cx, &record.id);
+    // A former member's journal was removed here on purpose. But the member may have been removed
+    // because its address was reused, before its first message could arrive.
+    let is_known = cx.members.was_member(life) && cx.store.hub.journals().has_dropped(life)
         || pieces::is_clearing(cx, life)
-        || removal::latest_life(cx, &record.id).is_some()
+        || former.is_some_and(|life| cx.members.ring.contains(life))
         || cx.members.local().claim.life.id.as_str() == record.id;
     if is_known || record.status.is_present() || cx.members.banned.contains(&record.id) {
         return false;
@@ -37,6 +39,8 @@ pub(crate) fn adopt(cx: &mut Context, record: &Record) -> bool {
     if is_former || !is_shared(cx, &claim) || cx.members.orphans.len() >= cx.settings.max_members {
         return false;
     }
+    // For example, a job with a fixed ID has run again while this node was cut off.
+    former.into_iter().for_each(|former| removal::end_former_life(cx, former));
     give_way(cx, &claim);
     let member = Member::new(claim.into());
     cx.store.members.orphans.insert(member.claim.clone());

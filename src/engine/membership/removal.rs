@@ -10,7 +10,7 @@ use crate::engine::effects::Effect;
 use crate::engine::log::Known;
 use crate::engine::members::departed::DepartedRole;
 use crate::engine::members::member::Member;
-use crate::engine::membership::{pieces, update};
+use crate::engine::membership::{last_append, pieces, update};
 use crate::error::{Error, Result, Status, shown};
 use crate::model::event::kind;
 use crate::model::{Cause, Claim, LifeId, MemberStatus};
@@ -37,6 +37,10 @@ pub(crate) fn later_life(cx: &Context, claim: &Claim) -> Option<LifeId> {
 /// see `later` in its place in the same step, so that the member is never missing.
 pub(crate) fn supersede(cx: &mut Context, life: LifeId, later: Option<LifeId>) -> bool {
     let Some(mut member) = take(cx, life) else { return false };
+    // Without `later`, a whole instance has come and gone unseen.
+    if later.is_none() || !last_append::is_held(&member) {
+        cx.store.hub.journals().note_incomplete(&member.claim.life, cx.now);
+    }
     update::show_together(cx, &[life], later.as_slice());
     forget_at_peers(cx, &[life]);
     let known = pieces::clear(cx, &mut member);

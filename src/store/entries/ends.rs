@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use crate::collections::hash::HashMap;
 use crate::collections::recent::Recent;
-use crate::model::LifeRef;
+use crate::model::{LifeId, LifeRef};
 
 /// Maximum number of journals that are remembered. A further one replaces the oldest.
 pub(in crate::store) const JOURNALS_MAX: usize = 16_384;
@@ -58,6 +58,11 @@ impl Ends {
             return &[];
         }
         self.ends.get(&(life.id.as_str().into(), journal.into())).map_or(&[], Vec::as_slice)
+    }
+
+    /// Whether the end of any journal of this life is remembered.
+    pub(super) fn has_any(&self, life: LifeId) -> bool {
+        self.ends.values().flatten().any(|end| end.life.nonce == life)
     }
 
     /// The end of a journal in this life, if it is remembered.

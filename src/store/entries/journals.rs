@@ -16,6 +16,7 @@ use std::ops::Bound::{Excluded, Included, Unbounded};
 use std::sync::Arc;
 
 use crate::collections::hash::HashMap;
+use crate::collections::recent::Recent;
 use crate::collections::seq_map::SeqMap;
 use crate::lock::{Mutex, RwLock};
 use crate::model::keys::journal_of;
@@ -24,6 +25,7 @@ use crate::store::entries::ends::{End, Ends};
 use crate::store::entries::entry::{Entry, EntryHead, TypeUrl};
 use crate::store::entries::questions::Questions;
 use crate::store::news::{Inbox, News};
+use crate::time::Time;
 use crate::wire::codec::Reader;
 
 /// Bits of a position that hold the sequence number. The others tell the lives of a member apart,
@@ -35,6 +37,9 @@ const SEQ_MASK: u64 = (1 << SEQ_BITS) - 1;
 
 /// Number of entries that a reader may have seen at another member, and that this one still lacks.
 const AHEAD_MAX: u64 = 1 << 20;
+
+/// Maximum number of member IDs for which an incomplete instance is remembered.
+const INCOMPLETE_MAX: usize = 1024;
 
 /// The position of an entry: what a reader keeps to continue behind it. Below 2^63.
 pub fn position(life: LifeId, seq: u64) -> u64 {
@@ -147,6 +152,8 @@ impl OfLife {
 pub struct Journals {
     lives: RwLock<HashMap<LifeId, OfLife>>,
     ends: Mutex<Ends>,
+    /// The latest instances that were replaced before this node was sure to have all their entries.
+    incomplete: Mutex<Recent<(LifeRef, Time), INCOMPLETE_MAX>>,
     /// Lives with questions that the engine has not taken.
     questioned: Mutex<Vec<LifeId>>,
     /// The store's news for the engine.
@@ -260,8 +267,34 @@ impl Journals {
         };
         let End { life, seq } = &former[read];
         // A reader that is ahead of this node may have missed entries too.
-        let has_missed = position(life.nonce, *seq) != at || read + 1 < former.len();
+        let has_missed = position(life.nonce, *seq) != at
+            || read + 1 < former.len()
+            || self.incomplete(life).is_some_and(|(other, _)| other.rank() >= life.rank());
         Some(Start { after: 0, has_missed })
+    }
+
+    /// Notes that a replaced instance may have appended entries that this node will never get.
+    pub(crate) fn note_incomplete(&self, life: &LifeRef, now: Time) {
+        let mut incomplete = self.incomplete.lock();
+        incomplete.retain(|(other, _)| other.id != life.id);
+        incomplete.push((life.clone(), now));
+    }
+
+    /// The latest such instance with the ID of `life`, and when it was replaced.
+    pub(in crate::store) fn incomplete(&self, life: &LifeRef) -> Option<(LifeRef, Time)> {
+        self.incomplete.lock().iter().find(|(other, _)| other.id == life.id).cloned()
+    }
+
+    /// Whether this node has dropped a journal of this instance.
+    pub(crate) fn has_dropped(&self, life: LifeId) -> bool {
+        self.ends.lock().has_any(life)
+    }
+
+    /// The sequence number of an instance's last entry in any journal, or 0.
+    pub(crate) fn last_append(&self, life: LifeId) -> u64 {
+        let lives = self.lives.read();
+        let journals = lives.get(&life).into_iter().flat_map(|of_life| of_life.journals.values());
+        journals.filter_map(|journal| journal.entries.last_key()).max().unwrap_or(0)
     }
 
     /// The ends of a journal in the lives of its member before `life`, the oldest first.

@@ -77,7 +77,7 @@ impl Hub {
     }
 
     /// The journals that events of appended entries are read from.
-    pub(in crate::store) fn journals(&self) -> &Journals {
+    pub(crate) fn journals(&self) -> &Journals {
         &self.registry.journals
     }
 

@@ -8,7 +8,7 @@ use cluster_gossip::store::events::hub::Filter;
 use cluster_gossip::store::events::queue::Queue;
 use gossip_sim::checks::journals::JOURNAL;
 use gossip_sim::run::{MS, SECOND, at_rest, converge, seeds};
-use gossip_sim::world::{Network, World};
+use gossip_sim::world::{Network, Start, World};
 
 use crate::helpers::{listen, lossy, settled, taken};
 
@@ -76,7 +76,9 @@ fn restart_leaves_a_gap_for_those_that_had_not_read_all() {
     let last = append(&mut world, 0, 1);
     world.run(SECOND);
     assert_eq!(take(&world, &fast), "1 2");
-    world.kill(0);
+    // After a crash, no reader can know that it has read everything.
+    world.leave(0);
+    world.run(SECOND);
     let again = world.start("m0", &[1], |_| ());
     append(&mut world, again, 2);
     world.run(SECOND);
@@ -89,6 +91,54 @@ fn restart_leaves_a_gap_for_those_that_had_not_read_all() {
         world.run(SECOND);
         assert_eq!([take(&world, &queue), read(&world, late, last)], ["!1 2"; 2], "{observer}");
     }
+}
+
+#[test]
+fn reader_that_is_cut_off_during_a_restart_gets_the_messages_or_a_gap() {
+    for case in 0..16 {
+        let [has_left, is_long, has_read, has_same_id] = [1, 2, 4, 8].map(|bit| case & bit != 0);
+        let mut world = at_rest(case, Network::default(), 3);
+        let queue = follow(&world, 2, 0);
+        append(&mut world, 0, has_read.into());
+        world.run(SECOND);
+        take(&world, &queue);
+        world.partition(&[2]);
+        world.run(if is_long { 30 * SECOND } else { MS });
+        append(&mut world, 0, 1);
+        world.run(100 * MS);
+        if has_left {
+            world.leave(0)
+        } else {
+            world.kill(0)
+        }
+        assert!(world.run_until(30 * SECOND, MS, |world| !world.nodes[0].running()));
+        let (address, seeds) = (world.nodes[0].address, vec![world.nodes[1].address.to_string()]);
+        let id = if has_same_id { "m0" } else { "other" }.to_owned();
+        let start = Start { id, seeds, address: Some(address), ..Start::default() };
+        let again = world.spawn(start, |_| ());
+        world.run(100 * MS);
+        append(&mut world, again, has_same_id.into());
+        world.heal();
+        world.run(120 * SECOND);
+        let missed = if has_read { "2" } else { "1" };
+        assert_eq!(take(&world, &queue), if has_same_id { "!1" } else { missed }, "case {case}");
+    }
+}
+
+#[test]
+fn reader_that_misses_a_whole_run_of_a_job_with_a_fixed_id_gets_its_messages() {
+    let mut world = writer_departs(1, true);
+    let queue = follow(&world, 2, 0);
+    take(&world, &queue);
+    world.partition(&[2]);
+    let job = world.start("m0", &[1], |_| ());
+    world.run(30 * SECOND);
+    append(&mut world, job, 1);
+    world.leave(job);
+    world.run(30 * SECOND);
+    world.heal();
+    world.run(120 * SECOND);
+    assert_eq!(take(&world, &queue).trim_start_matches('!'), "1");
 }
 
 #[test]

@@ -68,7 +68,7 @@ impl Pending {
 
     /// Where the subscription begins in a journal that it has not read in this life.
     fn start(&self, Appended { life, journal, before }: &Appended) -> Option<Start> {
-        let Subscriber { journals, positions, initial, own, .. } = &self.subscriber;
+        let Subscriber { journals, positions, initial, own, since, .. } = &self.subscriber;
         let given = positions.get(life.id.as_str()).copied();
         let former = journals.former(life, journal);
         let read = former
@@ -78,7 +78,9 @@ impl Pending {
         let read = read.map(|place| journals::position(place.life.nonce, place.after));
         let at = given.filter(|at| journals::is_of(life.nonce, *at)).or(read).or(given);
         let Some(at) = at else {
-            return Some(Start { after: if *initial { 0 } else { *before }, has_missed: false });
+            // All that the subscription would have read of an earlier instance may be lost.
+            let has_missed = journals.incomplete(life).is_some_and(|(_, at)| *since <= Some(at));
+            return Some(Start { after: if *initial { 0 } else { *before }, has_missed });
         };
         journals.start(life, journal, at, life.id.as_str() == &**own)
     }
