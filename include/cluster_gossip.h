@@ -489,6 +489,13 @@ gossip_status gossip_config_load(gossip_config config,
 // Value of `wait`: the responsive receivers have queued every message sent before the watch began,
 // so it precedes later messages of any member. A receiver that is silent for 250 ms is skipped.
 #define GOSSIP_WAIT_DELIVERED 12
+// Value of `wait`: like GOSSIP_WAIT_DELIVERED, but only for the listeners of the topic `name`.
+// With defaults=2, it also skips a receiver that is 250 ms behind, such as one on a slow link.
+#define GOSSIP_WAIT_ORDERED 13
+// Value of `wait`: the messages sent before the watch began no longer depend on this node. It ends
+// with GOSSIP_ERR_NOT_FOUND if they are dropped for a member that may still run. With `number` 0,
+// it also ends so if only unreachable members lack them; otherwise it waits for their return.
+#define GOSSIP_WAIT_RECEIVED 14
 
 // Opens a node: binds its sockets and starts to join the cluster, without waiting for a peer.
 // Waits for a look-up only if the setting `bind` has a host name.
@@ -1710,7 +1717,7 @@ const gossip_topology *gossip_event_topology(const gossip_event *event);
 //
 // - wait: one of GOSSIP_WAIT_*.
 // - number: as that constant says; otherwise ignored.
-// - name: NULL. For waits that are about a text; there is none so far.
+// - name: the topic for GOSSIP_WAIT_ORDERED; otherwise NULL.
 //
 // The first result stays until the node is closed, even if the condition ends again.
 // GOSSIP_EVENT_HELD reports a result that comes after the subscription, so subscribe first.

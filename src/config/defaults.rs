@@ -27,6 +27,11 @@ pub enum Behavior {
     LongJobStop,
     PromptDeparture,
     MessageGrace,
+    OrderedAdapters,
+    SkippedSlowReceiver,
+    AwaitedUnmet,
+    RequiredPeer,
+    KeptClientResults,
     ContainedPanics,
     OrderedHandlers,
     ParsedText,
@@ -47,7 +52,8 @@ const fn level_2(behavior: Behavior, columns: [&'static str; 3]) -> Change {
     Change { behavior, level: 2, columns }
 }
 
-/// All differences between the levels. The bindings implement the rows about handlers.
+/// All differences between the levels. The bindings implement the rows about handlers, and
+/// most rows about adapters.
 pub const CHANGES: &[Change] = &[
     level_2(
         Behavior::PortRange,
@@ -134,6 +140,35 @@ pub const CHANGES: &[Change] = &[
     level_2(
         Behavior::MessageGrace,
         ["Default of `message_grace`", "0 ms", "90 s, so that messages ride out an outage"],
+    ),
+    level_2(
+        Behavior::OrderedAdapters,
+        [
+            "An adapter's `ordered`; SignalR's `OrderedSends` and `WaitForUnreachableServers`",
+            "Off, except with `AddClusterGossipBackplane`",
+            "On",
+        ],
+    ),
+    level_2(
+        Behavior::SkippedSlowReceiver,
+        [
+            "A receiver of an adapter's ordered send is 250 ms behind",
+            "The send waits for it",
+            "The send skips it",
+        ],
+    ),
+    level_2(
+        Behavior::AwaitedUnmet,
+        [
+            "An adapter sends while a member is unreachable that died before this node joined",
+            "A warning",
+            "Its `wait_sent` also fails. Group changes of jobs and of SignalR wait for that member.",
+        ],
+    ),
+    level_2(Behavior::RequiredPeer, ["`require_peer` of a write-only adapter", "Off", "On"]),
+    level_2(
+        Behavior::KeptClientResults,
+        ["A gap while SignalR awaits a client result", "The call fails", "The call keeps waiting"],
     ),
     level_2(
         Behavior::ContainedPanics,

@@ -22,6 +22,8 @@ pub(super) enum Effect {
     StatusChanged(LifeId),
     /// A life that was never a member here is reported to have departed.
     DepartureReported(LifeId),
+    /// `DEATHS` has named a node that departed before this node joined.
+    DeathLearned(LifeId),
     /// The ban of a member has started or ended.
     BanChanged(LifeId),
     /// A member was added to the table. `was_dead`: this node had heard of its death.

@@ -372,8 +372,9 @@ impl Engine {
                 Effect::StatusChanged(life) => self.on_status_changed(life),
                 Effect::DepartureReported(life) => {
                     deaths::report_leave(cx, life);
-                    self.messaging.on_departure(cx, life);
+                    self.messaging.on_departure_reported(cx, life);
                 }
+                Effect::DeathLearned(life) => self.messaging.on_departure_reported(cx, life),
                 Effect::Added { life, was_dead } => self.messaging.on_added(cx, life, was_dead),
                 Effect::DeclaredDead(incarnation) => self.messaging.on_own_death(cx, incarnation),
                 Effect::BanChanged(life) => self.messaging.on_member_changed(cx, life),
@@ -398,8 +399,7 @@ impl Engine {
                 }
                 Effect::Announce(life) => self.rumors.announce(cx, life),
                 Effect::AnnounceStage => self.rumors.announce_stage(cx),
-                // Peers that sync from this node must first learn of values that it has to publish.
-                Effect::Synced => self.carrier.on_ring_changed(cx),
+                Effect::Synced => self.on_synced(),
                 Effect::FirstPeer => self.on_first_peer(),
                 Effect::Equal(equality) => {
                     self.readiness.on_equal(cx, &mut self.joining, &mut self.sync, equality)
@@ -443,6 +443,12 @@ impl Engine {
                 }
             }
         }
+    }
+
+    fn on_synced(&mut self) {
+        // Peers that sync from this node must first learn of values that it has to publish.
+        self.carrier.on_ring_changed(&mut self.cx);
+        self.messaging.on_synced(&mut self.cx);
     }
 
     fn on_status_changed(&mut self, life: LifeId) {

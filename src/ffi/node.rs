@@ -90,6 +90,13 @@ pub const GOSSIP_WAIT_SEND_ROOM: i32 = 11;
 /// Value of `wait`: the responsive receivers have queued every message sent before the watch began,
 /// so it precedes later messages of any member. A receiver that is silent for 250 ms is skipped.
 pub const GOSSIP_WAIT_DELIVERED: i32 = 12;
+/// Value of `wait`: like GOSSIP_WAIT_DELIVERED, but only for the listeners of the topic `name`.
+/// With defaults=2, it also skips a receiver that is 250 ms behind, such as one on a slow link.
+pub const GOSSIP_WAIT_ORDERED: i32 = 13;
+/// Value of `wait`: the messages sent before the watch began no longer depend on this node. It ends
+/// with GOSSIP_ERR_NOT_FOUND if they are dropped for a member that may still run. With `number` 0,
+/// it also ends so if only unreachable members lack them; otherwise it waits for their return.
+pub const GOSSIP_WAIT_RECEIVED: i32 = 14;
 
 /// The goal that one of `GOSSIP_WAIT_*` names.
 pub(super) fn goal(wait: i32, number: u64) -> Result<Goal> {
@@ -105,6 +112,8 @@ pub(super) fn goal(wait: i32, number: u64) -> Result<Goal> {
         GOSSIP_WAIT_ANNOUNCED => Ok(Goal::Announced),
         GOSSIP_WAIT_SENT => Ok(Goal::Sent(usize::try_from(number).unwrap_or(usize::MAX))),
         GOSSIP_WAIT_DELIVERED => Ok(Goal::Delivered),
+        GOSSIP_WAIT_ORDERED => Ok(Goal::Ordered),
+        GOSSIP_WAIT_RECEIVED => Ok(Goal::Received { may_wait: number != 0 }),
         GOSSIP_WAIT_LISTENING => Ok(Goal::Listening),
         GOSSIP_WAIT_SEND_ROOM => Ok(Goal::SendRoom(usize::try_from(number).unwrap_or(usize::MAX))),
         _ => Err(invalid(format!("wait is {wait}; use one of GOSSIP_WAIT_*"))),

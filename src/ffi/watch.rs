@@ -22,6 +22,7 @@ use crate::runtime::api::watch::{self, Watch};
 use crate::runtime::host::clock;
 use crate::store::consensus::{KeyPart, Part, Voters};
 use crate::store::events::hub::Filter;
+use crate::store::goal::Goal;
 
 /// Value of `field` in gossip_watch_consensus and gossip_watch_key: your program computes the part
 /// that must agree; see gossip_watch_asked.
@@ -87,7 +88,7 @@ pub(super) fn add(
 ///
 /// - wait: one of GOSSIP_WAIT_*.
 /// - number: as that constant says; otherwise ignored.
-/// - name: NULL. For waits that are about a text; there is none so far.
+/// - name: the topic for GOSSIP_WAIT_ORDERED; otherwise NULL.
 ///
 /// The first result stays until the node is closed, even if the condition ends again.
 /// GOSSIP_EVENT_HELD reports a result that comes after the subscription, so subscribe first.
@@ -107,15 +108,17 @@ pub unsafe extern "C" fn gossip_watch_node(
     errbuf: *mut c_char,
     errbuf_len: usize,
 ) -> gossip_status {
-    // SAFETY: the caller passes a place for the result, and an errbuf with room for errbuf_len
-    // bytes, or NULL.
+    // SAFETY: the caller passes a C string or NULL, a place for the result, and an errbuf with room
+    // for errbuf_len bytes, or NULL.
     unsafe {
         guard_err(errbuf, errbuf_len, || {
             let (place, goal) = (self::out(out)?, goal(wait, number)?);
-            if !name.is_null() {
-                return Err(invalid("this wait takes no name; pass NULL"));
-            }
-            let id = add(node, |object, id| object.node.watch_goal(id, goal))?;
+            let topic = match goal {
+                Goal::Ordered => Some(input::text("name", name, SHORT_TEXT_MAX)?),
+                _ if name.is_null() => None,
+                _ => return Err(invalid("this wait takes no name; pass NULL")),
+            };
+            let id = add(node, |object, id| object.node.watch_goal(id, goal, topic))?;
             place.put(gossip_watch { id });
             Ok(())
         })

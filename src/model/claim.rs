@@ -44,6 +44,11 @@ impl Claim {
         self.status == MemberStatus::Dead && !has_ended
     }
 
+    /// Whether the member's process is known to have ended.
+    pub(crate) fn has_exited(&self) -> bool {
+        matches!(self.status, MemberStatus::Left | MemberStatus::Dead) && !self.is_cut_off()
+    }
+
     /// The first claim of a life: alive since its start.
     pub(crate) fn first(contact: triomphe::Arc<Contact>, since: Time) -> Claim {
         let nonce = contact.life.nonce;

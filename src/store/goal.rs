@@ -9,8 +9,8 @@
 use std::sync::{Arc, OnceLock};
 
 use crate::error::{Error, Result, Status};
-use crate::model::NodeState;
 use crate::model::event::kind;
+use crate::model::{LifeId, NodeState};
 use crate::store::Store;
 use crate::store::events::queue::Note;
 
@@ -37,6 +37,12 @@ pub(crate) enum Goal {
     Sent(usize),
     /// The responsive receivers have queued the messages that were sent before the wait began.
     Delivered,
+    /// The same for the listeners of one topic, which the watch holds.
+    #[cfg_attr(not(feature = "capi"), allow(dead_code, reason = "only the adapters use it"))]
+    Ordered,
+    /// The unreachable receivers have those messages too. Without `may_wait`, they fail the wait.
+    #[cfg_attr(not(feature = "capi"), allow(dead_code, reason = "only the adapters use it"))]
+    Received { may_wait: bool },
     /// The node is synced, and the send buffer has room for a value of this size.
     SendRoom(usize),
     /// The peers know the listeners that the node had when the wait began.
@@ -45,8 +51,8 @@ pub(crate) enum Goal {
 
 impl Goal {
     /// Result of a wait, if the goal is reached or cannot be reached any more. Never `Timeout`.
-    /// `ticket` identifies the save or announcement that the wait needs, once it is requested.
-    fn look(self, store: &Store, ticket: &OnceLock<u64>) -> Option<Result<()>> {
+    fn look(self, store: &Store, watch: &GoalWatch) -> Option<Result<()>> {
+        let ticket = &watch.ticket;
         let messages = || *ticket.get_or_init(|| store.request_acknowledgements());
         let is_reached = match self {
             Goal::Left => return store.departure(),
@@ -60,6 +66,11 @@ impl Goal {
                     || store.members.has_any_in_grace() && store.is_sent(messages())
             }
             Goal::Delivered => store.is_delivered(messages()),
+            Goal::Ordered => store.is_ordered(messages(), &watch.audience),
+            Goal::Received { may_wait } => match store.is_received(messages(), may_wait) {
+                Ok(is_received) => is_received,
+                Err(error) => return Some(Err(error)),
+            },
             Goal::SendRoom(bytes) => {
                 let has_room = store.is_synced()
                     && store.check_peer().is_ok()
@@ -90,19 +101,26 @@ impl Goal {
 #[derive(Debug)]
 pub(crate) struct GoalWatch {
     pub(crate) goal: Goal,
+    /// Identifies the save or announcement that the wait needs, once it is requested.
     ticket: OnceLock<u64>,
+    audience: Vec<LifeId>,
     result: OnceLock<Result<()>>,
 }
 
 impl GoalWatch {
     /// A watch that learns its result only by [`GoalWatch::look`], until [`Store::add_goal`].
     pub(crate) fn new(goal: Goal) -> Arc<GoalWatch> {
-        Arc::new(GoalWatch { goal, ticket: OnceLock::new(), result: OnceLock::new() })
+        GoalWatch::with_audience(goal, Vec::new())
+    }
+
+    /// The same for a goal that concerns only some members.
+    pub(crate) fn with_audience(goal: Goal, audience: Vec<LifeId>) -> Arc<GoalWatch> {
+        Arc::new(GoalWatch { goal, ticket: OnceLock::new(), audience, result: OnceLock::new() })
     }
 
     /// The result; `None` while the goal can still be reached.
     pub(crate) fn look(&self, store: &Store) -> Option<Result<()>> {
-        if let Some(result) = self.goal.look(store, &self.ticket) {
+        if let Some(result) = self.goal.look(store, self) {
             // Fails if there is an earlier result.
             let _ = self.result.set(result);
         }
@@ -186,7 +204,7 @@ impl Store {
 mod tests {
     use super::*;
     use crate::config::settings::Settings;
-    use crate::model::{Life, LifeId, LifeRef, MemberId};
+    use crate::model::{Life, LifeRef, MemberId};
     use crate::store::Waker;
 
     struct NoWaker;

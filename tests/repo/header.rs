@@ -205,6 +205,8 @@ fn header_constants_match_library() {
     put("GOSSIP_WAIT_SENT", ffi::node::GOSSIP_WAIT_SENT.into());
     put("GOSSIP_WAIT_LISTENING", ffi::node::GOSSIP_WAIT_LISTENING.into());
     put("GOSSIP_WAIT_DELIVERED", ffi::node::GOSSIP_WAIT_DELIVERED.into());
+    put("GOSSIP_WAIT_ORDERED", ffi::node::GOSSIP_WAIT_ORDERED.into());
+    put("GOSSIP_WAIT_RECEIVED", ffi::node::GOSSIP_WAIT_RECEIVED.into());
     put("GOSSIP_WAIT_SEND_ROOM", ffi::node::GOSSIP_WAIT_SEND_ROOM.into());
     put("GOSSIP_REPLY_OK", ReplyStatus::Ok as i64);
     put("GOSSIP_REPLY_FAILED", ReplyStatus::Failed as i64);

@@ -13,6 +13,7 @@ use crate::collections::backoff::Backoff;
 use crate::engine::Reached;
 use crate::engine::context::Context;
 use crate::engine::link::outbox::Target;
+use crate::engine::membership::deaths;
 use crate::engine::pace::timeouts::{HOP_MIN, Wait};
 use crate::model::LifeId;
 use crate::time::Time;
@@ -242,7 +243,7 @@ pub(crate) fn is_late(cx: &Context, life: LifeId, since: Time) -> bool {
 
 /// Names members for a message, as in "a, b, c, d, e and 3 more".
 pub(crate) fn names(cx: &Context, lives: impl IntoIterator<Item = LifeId>) -> String {
-    let claims = lives.into_iter().filter_map(|life| cx.members.claim(life));
+    let claims = lives.into_iter().filter_map(|life| deaths::claim(cx, life));
     let mut labels: Vec<String> = claims.map(|claim| claim.label()).collect();
     labels.sort();
     match labels.len().saturating_sub(NAMED_MAX) {

@@ -472,6 +472,9 @@ impl Engine {
         self.messaging.on_rows(&self.cx, sender.0, &statement.rows);
         // The answer may be large, so one packet gets one.
         if statement.purpose != Purpose::Request || self.cx.reply.may_compare() {
+            if statement.purpose == Purpose::Request && sender.1 == Relation::Member {
+                deaths::remind_newcomer(&mut self.cx, sender.0);
+            }
             self.sync.on_statement(&mut self.cx, sender, statement);
         }
         if let Some(coverage) = self.sync.take_coverage() {

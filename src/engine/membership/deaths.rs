@@ -12,6 +12,7 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::engine::context::Context;
+use crate::engine::effects::Effect;
 use crate::engine::link::outbox::Target;
 use crate::engine::log::Known;
 use crate::engine::members::departed::DepartedRole;
@@ -20,7 +21,7 @@ use crate::model::{Cause, Claim, JoinStage, LifeId, MemberStatus};
 use crate::wire::frame::{Record, kind};
 
 /// Maximum number of deaths in a list: a few packets.
-const DEATHS_MAX: usize = 32;
+pub(in crate::engine) const DEATHS_MAX: usize = 32;
 
 /// Sends the recent deaths to a member that this node has just admitted.
 pub(in crate::engine) fn send_to_newcomer(cx: &mut Context, life: LifeId) {
@@ -30,6 +31,24 @@ pub(in crate::engine) fn send_to_newcomer(cx: &mut Context, life: LifeId) {
     let deaths = latest(witnessed(cx).chain(reported(cx)).chain(unreplaced(cx)));
     let records = deaths.map(|claim| claim.to_record(cx.now)).collect();
     inform::send_in_packets(cx, to, kind::DEATHS, records);
+}
+
+/// Repeats the deaths within `message_grace` in front of each answer to a joining member, so that
+/// it knows of them when it becomes synced, even if packets are lost.
+pub(in crate::engine) fn remind_newcomer(cx: &mut Context, life: LifeId) {
+    let grace = cx.settings.message_grace;
+    let newcomer = cx.members.claim(life).filter(|claim| claim.stage != JoinStage::Synced);
+    let Some(to) = newcomer.filter(|_| !grace.is_zero()).map(Claim::target) else { return };
+    let is_in_grace = |claim: &&Claim| claim.is_cut_off() && cx.now < claim.since + grace;
+    let deaths = latest(witnessed(cx).chain(reported(cx)).filter(is_in_grace));
+    let records = deaths.map(|claim| claim.to_record(cx.now)).collect();
+    inform::send_in_packets(cx, to, kind::DEATHS, records);
+}
+
+/// The latest claim about a node, even if only `DEATHS` has mentioned it.
+pub(in crate::engine) fn claim(cx: &Context, life: LifeId) -> Option<&Claim> {
+    let earlier = || cx.membership.earlier_deaths.iter().find(|claim| claim.nonce == life);
+    cx.members.claim(life).or_else(earlier)
 }
 
 /// Sends a new observer this node's record, followed by the recent deaths and the history.
@@ -79,6 +98,7 @@ pub(in crate::engine) fn on_deaths(cx: &mut Context, records: &[Record]) {
         history.retain(|old| old.nonce != record.nonce || old.incarnation >= record.incarnation);
         if history.iter().all(|claim| claim.nonce != record.nonce) {
             history.extend(Claim::from_record(record, &cx.store.contacts, cx.now));
+            cx.effects.push(Effect::DeathLearned(record.nonce));
             history.sort_by_key(|claim| Reverse(claim.since));
             let older = history.split_off(history.len().min(DEATHS_MAX));
             // `reported_leave` needs a leave for as long as the member is listed as present.

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::engine::context::Context;
+use crate::engine::coordination::confirmation::names;
 use crate::engine::messaging::eviction;
 use crate::engine::messaging::receiver::{Memory, Receiver};
 use crate::engine::messaging::sender::{LATE, STALLED, Sender};
@@ -60,8 +61,6 @@ struct Lane {
     due: Time,
     /// What the send buffer was last told about this receiver.
     is_slow: bool,
-    /// The receiver is absent, so nothing is sent to it, and nobody waits for it.
-    is_suspended: bool,
 }
 
 #[derive(Debug, Default)]
@@ -71,6 +70,8 @@ pub(super) struct Lanes {
     agenda: BTreeSet<(Time, LifeId)>,
     /// The lanes that may have something to send at the end of this call.
     touched: Vec<LifeId>,
+    /// The lanes with a backlog for an absent receiver. They send nothing.
+    suspended: BTreeSet<LifeId>,
     memory: Memory,
     /// The first offset of new lanes. It exceeds all forgotten lanes, which a peer may remember.
     first_offset: u64,
@@ -81,13 +82,7 @@ impl Lanes {
         self.touched.push(life);
         let lane = self.lanes.entry(life).or_insert_with(|| {
             let (sender, receiver) = (Sender::starting_at(self.first_offset), Receiver::default());
-            Box::new(Lane {
-                sender,
-                receiver,
-                due: Time::NEVER,
-                is_slow: false,
-                is_suspended: false,
-            })
+            Box::new(Lane { sender, receiver, due: Time::NEVER, is_slow: false })
         });
         (lane, &mut self.memory)
     }
@@ -102,15 +97,16 @@ impl Lanes {
 
     /// The open lanes with unacknowledged messages, as of the last [`Lanes::transmit`].
     pub(super) fn unacknowledged(&self) -> impl Iterator<Item = (LifeId, &Sender)> {
-        let open = self.agenda.iter().filter(|(_, life)| !self.lanes[life].is_suspended);
+        let open = self.agenda.iter().filter(|(_, life)| !self.suspended.contains(life));
         let busy = open.map(|(_, life)| (*life, &self.lanes[life].sender));
         busy.filter(|(_, sender)| sender.oldest().is_some())
     }
 
-    /// The members within their grace for which messages are queued.
-    pub(super) fn kept_receivers(&self) -> impl Iterator<Item = LifeId> {
-        let suspended = self.lanes.iter().filter(|(_, lane)| lane.is_suspended);
-        suspended.filter(|(_, lane)| lane.sender.oldest().is_some()).map(|(life, _)| *life)
+    /// The members within their grace for which messages are queued, each with the number of
+    /// envelopes that precede those messages.
+    pub(super) fn kept(&self) -> impl Iterator<Item = (LifeId, u64)> {
+        let lanes = self.suspended.iter().filter_map(|life| Some((*life, self.lanes.get(life)?)));
+        lanes.filter_map(|(life, lane)| Some((life, lane.sender.oldest()?.preceding)))
     }
 
     /// The receivers that lack messages or a gap marker, each with the end of its lane.
@@ -151,7 +147,23 @@ impl Lanes {
     /// Drops the backlog for a member.
     pub(super) fn reset(&mut self, cx: &Context, life: LifeId) {
         if self.lanes.get(&life).is_some_and(|lane| lane.sender.backlog() > 0) {
-            self.touch(life).0.sender.reset(cx);
+            let sender = &mut self.touch(life).0.sender;
+            if sender.oldest().is_some() && !cx.members.claim(life).is_some_and(Claim::has_exited) {
+                cx.store.messages.buffer.receipts.note_loss();
+            }
+            sender.reset(cx);
+        }
+    }
+
+    /// Drops the messages that were queued for a member without knowing whether it listens, unless
+    /// it is receiving them. It gets no gap marker, which an older release would never acknowledge.
+    pub(super) fn withdraw(&mut self, cx: &Context, life: LifeId, is_loss: bool) {
+        if self.lanes.get(&life).is_some_and(|lane| !lane.sender.was_answered()) {
+            let sender = &mut self.touch(life).0.sender;
+            if is_loss && sender.oldest().is_some() {
+                cx.store.messages.buffer.receipts.note_loss();
+            }
+            sender.clear();
         }
     }
 
@@ -237,7 +249,7 @@ impl Lanes {
     fn evict(&mut self, cx: &mut Context, life: LifeId) {
         let bytes = self.lanes[&life].sender.backlog();
         self.reset(cx, life);
-        let name = cx.members.claim(life).map(|claim| claim.label()).unwrap_or_default();
+        let name = names(cx, [life]);
         cx.warn("stalled_receiver", Status::Limit, || {
             format!(
                 "member {name} does not keep up with messages and max_message_buffer is full, so \
@@ -258,7 +270,11 @@ impl Lanes {
             let Some(lane) = self.lanes.get_mut(&life) else { continue };
             let to = cx.members.target(life).filter(|_| cx.is_active());
             let open = to.filter(|_| is_reachable(cx, life));
-            lane.is_suspended = open.is_none();
+            if open.is_none() && lane.sender.oldest().is_some() {
+                self.suspended.insert(life);
+            } else {
+                self.suspended.remove(&life);
+            }
             let has_sent = open.is_some_and(|to| lane.sender.transmit(cx, to, is_urgent));
             if (has_sent || is_urgent || lane.receiver.due() <= cx.now)
                 && let Some((ack, to)) = lane.receiver.take_ack().zip(to)
@@ -295,6 +311,7 @@ impl Lanes {
                 report_gap(cx, *life);
             }
             let is_kept = cx.members.claim(*life).is_some()
+                || cx.store.members.is_in_grace(*life)
                 || silence < DUPLICATE_TIME
                 || lane.due != Time::NEVER;
             if !is_kept {
@@ -303,6 +320,7 @@ impl Lanes {
             }
             is_kept
         });
+        self.suspended.retain(|life| self.lanes.contains_key(life));
         cx.store.messages.reception.set_incomplete(self.memory.used());
     }
 

@@ -10,6 +10,7 @@ use crate::collections::hash::HashMap;
 use crate::engine::context::Context;
 use crate::engine::coordination::confirmation::is_late;
 use crate::engine::messaging::lanes::{Lanes, is_reachable};
+use crate::engine::messaging::merges::synced_at;
 use crate::model::LifeId;
 use crate::model::keys::TOPIC_PREFIX;
 use crate::store::messages::buffer::Chunk;
@@ -36,7 +37,9 @@ impl LateTopics {
         for missed in cx.store.messages.broadcasts.take_missed() {
             let life = missed.interest.head().life.nonce;
             let opened = missed.interest.head().written();
-            let since = self.joined.get(&life).map_or(opened, |joined| opened.max(*joined));
+            // During an outage, this node hears of a join long after it has happened.
+            let synced = synced_at(cx, life).unwrap_or(Time::NEVER);
+            let since = self.joined.get(&life).map_or(opened, |at| opened.max(synced.min(*at)));
             // If the topic is on time, its member is still waiting for the confirmation.
             if life != cx.me()
                 && is_reachable(cx, life)

@@ -10,25 +10,31 @@ mod eviction;
 mod lanes;
 mod late_topics;
 mod listening;
+mod merges;
 mod receiver;
 mod reunions;
 mod sender;
 mod shutdown;
 mod undelivered;
+mod unmet;
 
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use crate::config::defaults::Behavior;
 use crate::engine::context::Context;
 use crate::engine::timers::Timer;
 use crate::model::{LifeId, MemberStatus};
+use crate::store::messages::receipts::Progress;
 use crate::time::Time;
 use crate::wire::frame::{DigestRow, Frame};
 use lanes::{Lanes, is_reachable};
 use late_topics::LateTopics;
 use listening::Listening;
+use merges::Merges;
 use reunions::Reunions;
+use unmet::Unmet;
 
 /// An application that sends [`LINGER_MESSAGES`] within this time is streaming. Its next messages
 /// are collected for as long, because a packet for each would cost more time than it saves.
@@ -52,7 +58,9 @@ pub(crate) struct Messaging {
     lanes: Lanes,
     late_topics: LateTopics,
     listening: Listening,
+    merges: Merges,
     reunions: Reunions,
+    unmet: Unmet,
     /// Number of envelopes taken from the send buffer.
     taken: u64,
     /// The start of the current rate measurement, and `taken` at that time.
@@ -89,6 +97,19 @@ impl Messaging {
     pub(crate) fn on_added(&mut self, cx: &Context, life: LifeId, was_dead: bool) {
         self.reunions.on_added(cx.now, life, was_dead);
         self.late_topics.on_added(cx, life);
+        self.merges.on_added(cx, life);
+        self.unmet.on_added(cx.now, life);
+    }
+
+    pub(crate) fn on_synced(&mut self, cx: &mut Context) {
+        self.merges.on_synced(cx.now);
+        reunions::announce_grace(cx);
+    }
+
+    /// Handles the departure of a node that is not in the member table.
+    pub(crate) fn on_departure_reported(&mut self, cx: &Context, life: LifeId) {
+        self.unmet.on_departure(cx, life);
+        self.on_departure(cx, life);
     }
 
     pub(crate) fn on_own_death(&mut self, cx: &Context, incarnation: u64) {
@@ -109,7 +130,7 @@ impl Messaging {
     }
 
     /// Notes where the lane of a member that has left ends, if this node may lack a part of it.
-    pub(crate) fn on_departure(&mut self, cx: &Context, life: LifeId) {
+    fn on_departure(&mut self, cx: &Context, life: LifeId) {
         self.reunions.note_exit(cx, life);
         if let Some(claim) = cx.members.claim(life).filter(|it| it.status == MemberStatus::Left)
             && let Some(end) = undelivered::end_for(&claim.tags, cx.me())
@@ -148,6 +169,8 @@ impl Messaging {
     /// Does the periodic work. Call it about once a second.
     pub(crate) fn keep_house(&mut self, cx: &mut Context) {
         self.reunions.review_graces(cx, &mut self.lanes);
+        self.unmet.review(cx, &mut self.lanes);
+        self.review_merges(cx);
         self.lanes.prune(cx);
         self.reunions.prune(cx);
         self.late_topics.prune(cx);
@@ -156,6 +179,12 @@ impl Messaging {
         }
         cx.store.retry_interests(cx.now);
         cx.store.messages.requests.prune_incoming(cx.now);
+    }
+
+    fn review_merges(&mut self, cx: &Context) {
+        for life in self.merges.take_merged(cx) {
+            reunions::on_merged(cx, &mut self.lanes, life);
+        }
     }
 
     /// Takes the application's new messages and sends all that is due. Ends each engine call.
@@ -174,7 +203,7 @@ impl Messaging {
         // Asking for the acknowledgement now saves a poll.
         let expects_flush =
             self.taken > taken_before && taken_before > 0 && self.flush_ticket == taken_before;
-        let flush = cx.store.messages.buffer.open_flush();
+        let flush = cx.store.messages.buffer.receipts.open_flush();
         let is_new_flush = flush.is_some_and(|ticket| ticket > self.flush_ticket);
         if is_new_flush {
             self.flush_ticket = flush.unwrap_or_default().min(self.taken);
@@ -215,6 +244,7 @@ impl Messaging {
                     self.lanes.push(cx.now, life, chunk.clone());
                 } else if sending != Sending::Ended && cx.store.members.is_in_grace(life) {
                     self.lanes.push(cx.now, life, chunk.clone());
+                    self.unmet.on_kept(cx, life);
                     // A request may have been addressed just before the death.
                     if chunk.has_request {
                         cx.store.abandon_requests_to(life);
@@ -234,20 +264,27 @@ impl Messaging {
     /// Lets the callers that wait for acknowledgements or buffer space check again.
     fn wake_waiters(&self, cx: &Context) {
         let buffer = &cx.store.messages.buffer;
-        let has_flushed = buffer.open_flush().is_some() && {
-            let mut flushed = self.taken;
-            let mut delivered = self.taken;
-            for (life, lane) in self.lanes.unacknowledged() {
-                let acknowledged = lane.oldest().map_or(self.taken, |chunk| chunk.preceding);
-                flushed = flushed.min(acknowledged);
-                if lane.is_responsive(cx, life) {
-                    delivered = delivered.min(acknowledged);
-                }
-            }
-            buffer.confirm_flush(flushed, delivered)
-        };
+        let has_flushed = buffer.receipts.is_open() && buffer.receipts.confirm(self.progress(cx));
         if buffer.take_watched() || has_flushed {
             cx.store.check_goals();
         }
+    }
+
+    fn progress(&self, cx: &Context) -> Progress {
+        let mut progress = Progress::up_to(self.taken);
+        let skips_slow = cx.settings.has(Behavior::SkippedSlowReceiver);
+        for (life, lane) in self.lanes.unacknowledged() {
+            let acknowledged = lane.oldest().map_or(self.taken, |chunk| chunk.preceding);
+            progress.flushed = progress.flushed.min(acknowledged);
+            if lane.is_responsive(cx, life) {
+                progress.delivered = progress.delivered.min(acknowledged);
+                if !(skips_slow && lane.is_behind(cx, life)) {
+                    progress.awaited.push((life, acknowledged));
+                }
+            }
+        }
+        let kept = self.lanes.kept().filter(|(life, _)| self.unmet.is_awaited(cx, *life));
+        progress.kept = kept.min_by_key(|(_, acknowledged)| *acknowledged);
+        progress
     }
 }

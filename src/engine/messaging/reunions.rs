@@ -68,7 +68,7 @@ fn topic_of(entry: &Entry) -> Option<&str> {
 }
 
 /// A member of a release without messages has no topic, and so gets no frame.
-fn listens(cx: &Context, life: LifeId) -> bool {
+pub(super) fn listens(cx: &Context, life: LifeId) -> bool {
     cx.members.get(life).is_some_and(|it| it.log.shown().any(|entry| topic_of(entry).is_some()))
 }
 
@@ -86,8 +86,24 @@ fn reaches_other_host(cx: &Context) -> bool {
     cx.members.ring.iter().any(|life| is_reachable(cx, *life) && is_on_other_host(cx, *life))
 }
 
-pub(super) fn has_exited(claim: &Claim) -> bool {
-    matches!(claim.status, MemberStatus::Left | MemberStatus::Dead) && !claim.is_cut_off()
+/// Promises the peers to keep lanes. Fails during a ban, and they then report a gap at a reunion.
+pub(super) fn announce_grace(cx: &mut Context) {
+    if !cx.settings.message_grace.is_zero()
+        && cx.is_staying()
+        && cx.store.is_synced()
+        && !keeps_lanes(cx, cx.me())
+    {
+        let _ = local::publish(cx, key::GRACE, Some(SetRequest::if_changed("", &[])));
+    }
+}
+
+/// Reports a gap on both sides of a merge, because neither side has known of the other. That
+/// member keeps lanes, so it understands the marker.
+pub(super) fn on_merged(cx: &Context, lanes: &mut Lanes, life: LifeId) {
+    report_gap(cx, life);
+    if is_reachable(cx, life) {
+        lanes.push(cx.now, life, Arc::new(Chunk::gap("")));
+    }
 }
 
 impl Reunions {
@@ -101,7 +117,7 @@ impl Reunions {
     }
 
     pub(super) fn note_exit(&mut self, cx: &Context, life: LifeId) {
-        let exit = cx.members.claim(life).filter(|claim| has_exited(claim));
+        let exit = cx.members.claim(life).filter(|claim| claim.has_exited());
         self.turnover = self.turnover.max(exit.map(|claim| claim.since));
     }
 
@@ -159,7 +175,8 @@ impl Reunions {
         }
         // Other members may have learned of the death a little earlier than this node.
         let has_missed_member = self.turnover.is_some_and(|at| since <= at + OLD_CLAIM);
-        let has_marker = lanes.resume(cx.now, life) && !was_kept;
+        let has_marker =
+            lanes.resume(cx.now, life) && !was_kept && !cx.store.members.is_unmet(life);
         let was_skipped = !was_kept && has_sent(cx);
         if !has_marker && (was_skipped || has_missed_member) && listens(cx, life) {
             lanes.push(cx.now, life, Arc::new(Chunk::gap("")));
@@ -230,10 +247,7 @@ impl Reunions {
         if let Some(life) = self.kept.keys().choose(&mut cx.rng) {
             inform::notify_accused(cx, *life, None);
         }
-        if !keeps_lanes(cx, cx.me()) {
-            // Fails during a ban. Until it succeeds, peers report a gap at each reunion.
-            let _ = local::publish(cx, key::GRACE, Some(SetRequest::if_changed("", &[])));
-        }
+        announce_grace(cx);
     }
 
     pub(super) fn prune(&mut self, cx: &Context) {

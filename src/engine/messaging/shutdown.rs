@@ -5,7 +5,6 @@ use std::time::Duration;
 use crate::engine::context::Context;
 use crate::engine::coordination::confirmation::names;
 use crate::engine::messaging::lanes::is_reachable;
-use crate::engine::messaging::reunions::has_exited;
 use crate::engine::messaging::sender::LATE;
 use crate::engine::messaging::{Messaging, Sending, undelivered};
 use crate::engine::pace::timeouts::Wait;
@@ -65,7 +64,8 @@ impl Messaging {
 
     /// Names the members that have not acknowledged all messages.
     pub(crate) fn describe(&self, cx: &Context) -> String {
-        match names(cx, self.unacknowledged_receivers()) {
+        let kept = self.lanes.kept().map(|(life, _)| life).filter(|_| !self.has_unacknowledged());
+        match names(cx, self.unacknowledged_receivers().chain(kept)) {
             names if names.is_empty() => "their receivers".to_owned(),
             names => names,
         }
@@ -73,7 +73,7 @@ impl Messaging {
 
     /// Warns if this node stops with messages for members that are within their grace.
     pub(crate) fn warn_of_kept_messages(&self, cx: &Context) {
-        let names = names(cx, self.lanes.kept_receivers());
+        let names = names(cx, self.lanes.kept().map(|(life, _)| life));
         if !names.is_empty() {
             let text = format!(
                 "this node stops while it cannot reach {names}, so the messages that it has kept \
@@ -91,7 +91,7 @@ impl Messaging {
     /// The tags with which this node departs: those of its settings, and one more if receivers lack
     /// messages.
     pub(crate) fn tags_of_departure(&self, cx: &Context) -> Tags {
-        let may_run = |life: LifeId| cx.members.claim(life).is_some_and(|it| !has_exited(it));
+        let may_run = |life: LifeId| cx.members.claim(life).is_some_and(|it| !it.has_exited());
         let mut skipped = self.reunions.skipped(cx);
         skipped.retain(|life| may_run(*life));
         let ends = self.lanes.unacknowledged_ends().filter(|(life, _)| may_run(*life));

@@ -40,7 +40,11 @@ pub(super) fn missing(shared: &Shared, goal: Goal, waited: Option<Duration>) -> 
         Goal::Listening | Goal::SendRoom(_) if !shared.store.is_synced() => {
             not_synced(shared, &after)?
         }
-        Goal::Sent(_) | Goal::Delivered | Goal::SendRoom(_) => {
+        Goal::Sent(_)
+        | Goal::Delivered
+        | Goal::Ordered
+        | Goal::Received { .. }
+        | Goal::SendRoom(_) => {
             if matches!(goal, Goal::SendRoom(_))
                 && let Err(error) = shared.store.check_peer()
             {

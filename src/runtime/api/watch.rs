@@ -218,14 +218,16 @@ impl Node {
         Ok(is_running.then(|| seat.leads(clock::now).ok()?).flatten())
     }
 
-    /// Watches until the node reaches a goal.
+    /// Watches until the node reaches a goal, which may concern the listeners of a topic.
     #[cfg(feature = "capi")]
-    pub(crate) fn watch_goal(&self, id: u64, goal: Goal) -> Result<Watch> {
+    pub(crate) fn watch_goal(&self, id: u64, goal: Goal, topic: Option<&str>) -> Result<Watch> {
         if goal == Goal::Saved {
             self.check_shared_file()?;
         }
-        let watch = GoalWatch::new(goal);
-        self.store()?.add_goal(id, &watch);
+        let store = self.store()?;
+        let audience = topic.map(|topic| store.audience(topic)).unwrap_or_default();
+        let watch = GoalWatch::with_audience(goal, audience);
+        store.add_goal(id, &watch);
         Ok(Watch { id, condition: Condition::Goal(watch) })
     }
 

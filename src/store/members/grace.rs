@@ -19,6 +19,8 @@ pub(crate) enum Reach {
 pub(super) struct Grace {
     is_enabled: bool,
     members: HashSet<LifeId>,
+    /// The members whose topics are unknown, because they died before this node joined.
+    unmet: Vec<LifeId>,
 }
 
 impl Grace {
@@ -55,6 +57,34 @@ impl Members {
     /// Whether a member is dead, and messages are still queued for it.
     pub fn is_in_grace(&self, life: LifeId) -> bool {
         self.table.read().grace.members.contains(&life)
+    }
+
+    /// Starts or ends the time in which a member gets every broadcast.
+    pub(crate) fn set_unmet(&self, life: LifeId, is_unmet: bool) {
+        let table = &mut *self.table.write();
+        table.grace.unmet.retain(|other| *other != life);
+        if is_unmet {
+            table.grace.unmet.push(life);
+            table.grace.members.insert(life);
+        } else if table.status(life).is_none() {
+            table.grace.end(life);
+        }
+    }
+
+    /// Whether a member gets every broadcast.
+    pub fn is_unmet(&self, life: LifeId) -> bool {
+        self.table.read().grace.unmet.contains(&life)
+    }
+
+    /// Adds those members to the receivers of a broadcast. Returns how many were missing.
+    pub(in crate::store) fn add_unmet(&self, receivers: &mut Vec<LifeId>) -> usize {
+        let known = receivers.len();
+        for life in &self.table.read().grace.unmet {
+            if !receivers.contains(life) {
+                receivers.push(*life);
+            }
+        }
+        receivers.len() - known
     }
 
     pub(in crate::store) fn has_any_in_grace(&self) -> bool {

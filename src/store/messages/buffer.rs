@@ -4,13 +4,14 @@
 //! Consecutive messages to the same receivers share one chunk, so the engine's cost is per chunk.
 
 use std::sync::atomic::Ordering::SeqCst;
-use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize};
+use std::sync::atomic::{AtomicBool, AtomicUsize};
 use std::sync::{Arc, OnceLock};
 
 use crate::collections::hash::HashSet;
 use crate::error::{Error, Result, Status};
 use crate::lock::Mutex;
 use crate::model::LifeId;
+use crate::store::messages::receipts::Receipts;
 use crate::time::Time;
 use crate::wire::envelope::{Envelope, HEAD_MAX, Kind};
 use crate::wire::frame::Messages;
@@ -85,11 +86,7 @@ pub(crate) struct SendBuffer {
     wanted: AtomicUsize,
     /// A caller waits for `used` to fall.
     is_watched: AtomicBool,
-    /// Number of envelopes whose acknowledgement a caller awaits, and of those that are settled.
-    flush_requested: AtomicU64,
-    flushed: AtomicU64,
-    /// Number of envelopes that all responsive receivers have acknowledged.
-    delivered: AtomicU64,
+    pub(crate) receipts: Receipts,
 }
 
 impl SendBuffer {
@@ -246,28 +243,8 @@ impl SendBuffer {
     /// Returns a ticket for all envelopes so far. The caller must wake the engine.
     pub(crate) fn request_flush(&self) -> u64 {
         let queued = self.queued.lock();
-        self.flush_requested.store(queued.total, SeqCst);
+        self.receipts.request(queued.total);
         self.is_due.store(true, SeqCst);
         queued.total
-    }
-
-    pub(in crate::store) fn is_flushed(&self, ticket: u64) -> bool {
-        self.flushed.load(SeqCst) >= ticket || self.used() == 0
-    }
-
-    pub(super) fn is_delivered(&self, ticket: u64) -> bool {
-        self.delivered.load(SeqCst) >= ticket || self.is_flushed(ticket)
-    }
-
-    /// The highest ticket that is not confirmed yet.
-    pub(crate) fn open_flush(&self) -> Option<u64> {
-        Some(self.flush_requested.load(SeqCst)).filter(|ticket| *ticket > self.flushed.load(SeqCst))
-    }
-
-    /// Confirms the tickets up to `flushed` for all present receivers, and up to `delivered` for
-    /// the responsive ones. Returns whether that is progress.
-    pub(crate) fn confirm_flush(&self, flushed: u64, delivered: u64) -> bool {
-        let has_delivered = self.delivered.fetch_max(delivered, SeqCst) < delivered;
-        self.flushed.fetch_max(flushed, SeqCst) < flushed || has_delivered
     }
 }

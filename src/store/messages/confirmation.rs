@@ -1,10 +1,12 @@
 //! Tells a sender which of its messages have arrived, and which members can still get them.
 
-use crate::model::Listener;
+use crate::error::{Error, Result, Status};
 use crate::model::keys::topic_key;
+use crate::model::{LifeId, Listener};
 use crate::store::Store;
 use crate::store::members::grace::Reach;
 use crate::store::messages::interest::replies;
+use crate::store::messages::receipts::Receipt;
 use crate::time::Time;
 
 impl Store {
@@ -17,12 +19,46 @@ impl Store {
 
     /// Whether all present receivers have the messages of this ticket, unless they were dropped.
     pub fn is_sent(&self, ticket: u64) -> bool {
-        self.messages.buffer.is_flushed(ticket)
+        self.messages.buffer.receipts.is_flushed(ticket) || self.messages.buffer.used() == 0
     }
 
     /// Whether all responsive receivers have queued the messages of this ticket.
     pub fn is_delivered(&self, ticket: u64) -> bool {
-        self.messages.buffer.is_delivered(ticket)
+        self.messages.buffer.receipts.is_delivered(ticket) || self.is_sent(ticket)
+    }
+
+    /// The members that a message on this topic can go to.
+    pub fn audience(&self, topic: &str) -> Vec<LifeId> {
+        let mut members = Vec::new();
+        self.shards.each_of_key(&topic_key(topic), |interest| {
+            members.extend((!interest.head().deleted).then_some(interest.head().life.nonce));
+        });
+        members
+    }
+
+    /// Like [`Store::is_delivered`], for these members only. At level 2 of the defaults, it also
+    /// skips a member that has fallen behind.
+    pub fn is_ordered(&self, ticket: u64, audience: &[LifeId]) -> bool {
+        self.messages.buffer.receipts.is_ordered(ticket, audience) || self.is_sent(ticket)
+    }
+
+    /// Whether the messages of this ticket no longer depend on this node.
+    ///
+    /// # Errors
+    /// `NotFound`: messages were dropped, or wait for an unreachable member and `may_wait` is off.
+    pub fn is_received(&self, ticket: u64, may_wait: bool) -> Result<bool> {
+        let buffer = &self.messages.buffer;
+        let text = match buffer.receipts.receipt(ticket, buffer.used() == 0) {
+            Receipt::Received => return Ok(true),
+            Receipt::Lost => "messages for an unreachable or slow member were dropped".to_owned(),
+            Receipt::Kept(life) if !may_wait => {
+                let name = self.members.get(life).map(|member| format!("member {}", member.id()));
+                let name = name.as_deref().unwrap_or("a member");
+                format!("{name} is unreachable, and only this process has its messages")
+            }
+            Receipt::Kept(_) | Receipt::Pending => return Ok(false),
+        };
+        Err(Error::new(Status::NotFound, text))
     }
 
     /// The listeners of a topic that are present or within their grace, sorted by member.

@@ -127,7 +127,8 @@ impl Store {
     /// Withdraws the topics of listeners that have ended, and refuses requests dropped unread.
     pub(crate) fn settle_listeners(&self, now: Time) {
         if let Some(leftovers) = self.messages.mailboxes.take_leftovers() {
-            if leftovers.discarded > 0 {
+            // A backplane stops listening after its last client has gone, so nobody misses them.
+            if leftovers.discarded > 0 && !self.settings().backplane {
                 self.note_discarded(now, leftovers.discarded);
             }
             self.update_interests(now, leftovers.topics);

@@ -8,6 +8,7 @@
 //! | `broadcasts` | finds the listeners whose topic arrived after a broadcast |
 //! | `buffer` | holds outgoing messages for the engine, and bounds their memory |
 //! | `confirmation` | tells which messages have arrived, and who can still get them |
+//! | `receipts` | the engine's report of how far the receivers have acknowledged |
 //! | `receiving` | passes incoming envelopes to listeners and requests |
 //! | `requests` | tracks open requests in both directions |
 //! | `retry` | passes a refused keyed request on to the next owner |
@@ -25,6 +26,7 @@ mod confirmation;
 mod counters;
 mod drain;
 mod interest;
+pub(crate) mod receipts;
 pub(crate) mod receiving;
 pub mod requests;
 mod retry;

@@ -315,6 +315,9 @@ impl Store {
                 reach => reach == Reach::Present,
             });
         });
+        if message.to.is_broadcast() && !is_request {
+            *kept += self.members.add_unmet(receivers);
+        }
         if let Some(routing_key) = message.to.routing_key() {
             receivers.retain(|life| !refused.contains(life));
             receivers.sort_unstable();

@@ -3,10 +3,12 @@
 use std::net::SocketAddr;
 
 use cluster_gossip::{Status, To};
+use gossip_sim::checks::messages::ORDERED;
 use gossip_sim::run::{MS, SECOND, seeds};
 use gossip_sim::world::{Latency, Start, Uplink};
 
 use super::messages::{LARGE, Test};
+use crate::helpers::deployment;
 
 #[test]
 fn delivered_message_is_queued_at_every_receiver() {
@@ -37,6 +39,33 @@ fn ordered_sends_wait_for_a_paused_receiver_only_once() {
         assert!(expected.contains(&waited) && !store.is_sent(ticket), "{waited:?}");
     }
     test.expect(6);
+}
+
+#[test]
+fn ordered_send_waits_for_its_own_receivers_and_at_level_2_for_none_that_is_behind() {
+    for level in [1, 2] {
+        let mut world = deployment(0);
+        world.base.defaults = level;
+        let mut test = Test::in_world(0, world, 3);
+        let store = test.world.nodes[0].store.clone();
+        let [fast, slow] = [1, 2].map(|node| test.world.nodes[node].nonce);
+        assert_eq!(store.audience(ORDERED).len(), 2);
+        test.world.nodes[2].tcp_blocked = true;
+        // Node 2 runs only for an instant between pauses, in which it acknowledges one window.
+        let run_slowly = |test: &mut Test| {
+            test.world.pause(2, 200 * MS - MS / 100);
+            test.run(200 * MS);
+        };
+        assert_eq!(test.send(To::Member("m2"), 1_000_000), Ok(1));
+        (0..10).for_each(|_| run_slowly(&mut test));
+        assert_eq!(test.send(To::All, 8), Ok(2));
+        let ticket = test.request_acknowledgements();
+        assert!(!store.is_ordered(ticket, &[fast]));
+        run_slowly(&mut test);
+        assert!(store.is_ordered(ticket, &[fast]) && !store.is_delivered(ticket));
+        assert_eq!(store.is_ordered(ticket, &[slow]), level == 2);
+        test.expect(3);
+    }
 }
 
 #[test]

@@ -3,4 +3,5 @@
 mod flow;
 mod grace;
 mod messages;
+mod newcomers;
 mod routing;

@@ -117,6 +117,21 @@ namespace ClusterGossip.Interop
         internal const int WaitDelivered = 12;
 
         /// <summary>
+        /// Value of `wait`: like GOSSIP_WAIT_DELIVERED, but only for the listeners of the topic
+        /// `name`. With defaults=2, it also skips a receiver that is 250 ms behind, such as one on
+        /// a slow link.
+        /// </summary>
+        internal const int WaitOrdered = 13;
+
+        /// <summary>
+        /// Value of `wait`: the messages sent before the watch began no longer depend on this node.
+        /// It ends with GOSSIP_ERR_NOT_FOUND if they are dropped for a member that may still run.
+        /// With `number` 0, it also ends so if only unreachable members lack them; otherwise it
+        /// waits for their return.
+        /// </summary>
+        internal const int WaitReceived = 14;
+
+        /// <summary>
         /// Flag of gossip_get and gossip_members_get: include dead, departed and banned members,
         /// whose state is kept for departed_grace.
         /// </summary>

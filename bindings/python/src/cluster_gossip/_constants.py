@@ -122,6 +122,13 @@ WAIT_SEND_ROOM = 11
 #: Value of `wait`: the responsive receivers have queued every message sent before the watch began,
 #: so it precedes later messages of any member. A receiver that is silent for 250 ms is skipped.
 WAIT_DELIVERED = 12
+#: Value of `wait`: like GOSSIP_WAIT_DELIVERED, but only for the listeners of the topic `name`. With
+#: defaults=2, it also skips a receiver that is 250 ms behind, such as one on a slow link.
+WAIT_ORDERED = 13
+#: Value of `wait`: the messages sent before the watch began no longer depend on this node. It ends
+#: with GOSSIP_ERR_NOT_FOUND if they are dropped for a member that may still run. With `number` 0,
+#: it also ends so if only unreachable members lack them; otherwise it waits for their return.
+WAIT_RECEIVED = 14
 #: Flag of gossip_get and gossip_members_get: include dead, departed and banned members, whose state
 #: is kept for departed_grace.
 GET_DEPARTED = 0x1

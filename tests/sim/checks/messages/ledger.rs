@@ -24,7 +24,8 @@ pub struct Ledger {
     separated: BTreeSet<Pair>,
     /// It has done so outside a `message_grace`.
     given_up: BTreeSet<Pair>,
-    /// One of the two has first listed the other after some member had considered that one dead.
+    /// One of the two has first listed the other after some member had considered that one dead,
+    /// or long after both were synced.
     met_late: BTreeSet<Pair>,
     /// The first node has broadcast without knowing that the second one was already listening.
     overlooked: BTreeSet<Pair>,
@@ -68,8 +69,12 @@ impl Ledger {
 
     pub fn on_joined(&mut self, pair: Pair) {
         if self.was_absent(pair.1) {
-            self.met_late.extend([pair, (pair.1, pair.0)]);
+            self.meet_late(pair);
         }
+    }
+
+    pub fn meet_late(&mut self, pair: Pair) {
+        self.met_late.extend([pair, (pair.1, pair.0)]);
     }
 
     fn was_absent(&self, node: usize) -> bool {

@@ -2,6 +2,7 @@
 
 pub mod history;
 pub mod ledger;
+pub mod strangers;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -25,6 +26,7 @@ use crate::run::SECOND;
 use crate::world::World;
 use history::History;
 use ledger::{Ledger, Pair};
+use strangers::Strangers;
 
 /// The topic of messages whose receivers the sender knows.
 pub const ORDERED: &str = "ordered";
@@ -72,8 +74,10 @@ pub struct Messengers {
     last_number: u64,
     /// When the first node saw the second one die, if that began a grace that has not ended.
     graces: BTreeMap<Pair, Time>,
+    synced_since: BTreeMap<usize, Time>,
     pub ledger: Ledger,
     pub history: History,
+    pub strangers: Strangers,
     /// Number of messages that listeners have read.
     pub received: usize,
     /// Number of request outcomes, by the name of their status.
@@ -161,6 +165,32 @@ impl Messengers {
         }
     }
 
+    /// Notes the listeners of the last broadcast that its sender has never known.
+    fn note_strangers(&mut self, world: &World, node: usize, known: &[usize]) {
+        let has_grace = |node: usize| !world.nodes[node].settings.message_grace.is_zero();
+        for other in (0..world.nodes.len()).filter(|it| *it != node && !known.contains(it)) {
+            let has_grace = has_grace(node) && has_grace(other);
+            self.strangers.on_send(world.now, (node, other), self.last_number, has_grace);
+        }
+    }
+
+    /// Notes the listeners that are synced, and the synced members that do not know each other.
+    fn note_sides(&mut self, world: &World) {
+        let is_synced = |n: &usize| world.nodes[*n].running() && world.nodes[*n].store.is_synced();
+        let synced: Vec<usize> = (0..world.nodes.len()).filter(is_synced).collect();
+        for &node in &synced {
+            if self.listens(node) {
+                self.strangers.on_serving(world.now, node);
+            }
+            let since = *self.synced_since.entry(node).or_insert(world.now);
+            let is_stranger = |other: &&usize| {
+                let knows = world.nodes[**other].store.members.get(world.nodes[node].nonce);
+                since + SECOND <= world.now && knows.is_none()
+            };
+            synced.iter().filter(is_stranger).for_each(|it| self.ledger.meet_late((node, *it)));
+        }
+    }
+
     /// Sends a message of `size` bytes, and returns the number of receivers.
     pub fn send(
         &mut self,
@@ -192,6 +222,9 @@ impl Messengers {
             To::Member(id) | To::MemberWithGrace(id) => find(id).into_iter().collect(),
             _ => Vec::new(),
         };
+        if matches!(to, To::All | To::Others) {
+            self.note_strangers(world, node, &receivers);
+        }
         for receiver in receivers {
             self.ledger.owe((node, receiver), number);
             self.history.on_accepted((number, Some(receiver)), node, vec![receiver]);
@@ -225,6 +258,7 @@ impl Messengers {
 
     /// Lets all applications that are not paused read their events and answer requests.
     pub fn poll(&mut self, world: &mut World) -> Result<(), String> {
+        self.note_sides(world);
         let nodes = self.apps.keys().copied().filter(|node| !world.is_paused(*node));
         for node in nodes.collect::<Vec<_>>() {
             let (queue, now) = (self.apps[&node].queue.clone(), world.now);
@@ -297,12 +331,16 @@ impl Messengers {
             self.history.on_gap((sender, node), self.last_number, view.key() == WORK);
             if view.key() == ORDERED {
                 self.ledger.on_gap((sender, node));
+                self.strangers.on_gap(node);
             }
             return Ok(());
         }
         let number = number_of(view)?;
         if view.seq() == 0 {
             self.received += 1;
+            if self.strangers.on_message(node, number) {
+                return Ok(());
+            }
             self.history.on_message((sender, node), number, view.key() == WORK);
             return match view.key() {
                 ORDERED => self.ledger.on_message((sender, node), number),
@@ -354,6 +392,11 @@ impl Messengers {
     pub fn at_rest(&self, world: &World) -> Result<(), String> {
         let has_flushed = |node: usize| world.nodes[node].store.leave_result() == Some(true);
         self.ledger.at_rest(|node| world.nodes[node].takes_part(), has_flushed)?;
+        let survivors = world.members();
+        self.strangers.at_rest(|(sender, listener)| {
+            let is_witness = |n: &usize| *n == sender || self.ledger.has_seen_exit(*n, sender);
+            survivors.contains(&listener) && survivors.iter().any(is_witness)
+        })?;
         for node in world.members() {
             for name in ["direct_message_send_buffer_bytes", "direct_message_receive_buffer_bytes"]
             {

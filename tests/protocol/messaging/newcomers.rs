@@ -1,0 +1,173 @@
+//! Members that start during an outage, and so have never met the other side.
+
+use std::time::Duration;
+
+use cluster_gossip::{Status, To};
+use gossip_sim::run::{MS, SECOND, must, seeds};
+use gossip_sim::world::Start;
+
+use super::messages::{LARGE, Test};
+use crate::helpers::{deployment, until_dead, until_whole};
+
+const GRACE: Duration = Duration::from_secs(90);
+
+/// Four members, of which member 3 is cut off.
+fn outage(seed: u64, level: usize) -> Test {
+    let mut world = deployment(seed);
+    (world.base.defaults, world.base.message_grace) = (level, GRACE);
+    world.base.max_message_buffer = LARGE;
+    let mut test = Test::in_world(seed, world, 4);
+    test.world.partition(&[3]);
+    test
+}
+
+impl Test {
+    fn start_synced(&mut self, id: &str, seeds: &[usize]) -> usize {
+        let node = self.world.start(id, seeds, |_| ());
+        self.until_synced(node);
+        node
+    }
+
+    fn until_synced(&mut self, node: usize) {
+        assert!(self.world.run_until(60 * SECOND, MS, |world| world.nodes[node].store.is_synced()));
+    }
+
+    /// Broadcasts a message, and returns the ticket for its acknowledgements.
+    fn broadcast_from(&mut self, node: usize) -> u64 {
+        self.apps.send(&mut self.world, node, To::Others, 8).unwrap();
+        let ticket = self.world.nodes[node].store.request_acknowledgements();
+        self.world.call(node, |engine, now| engine.handle_dirty(now));
+        ticket
+    }
+
+    fn receipt(&self, node: usize, ticket: u64, may_wait: bool) -> Result<bool, Status> {
+        self.world.nodes[node].store.is_received(ticket, may_wait).map_err(|error| error.status())
+    }
+
+    fn heal(&mut self) {
+        self.world.heal();
+        until_whole(&mut self.world, self.seed, 120 * SECOND);
+        self.run(10 * SECOND);
+        must(self.seed, self.apps.at_rest(&self.world));
+    }
+
+    fn count(&self, node: usize, name: &str) -> u64 {
+        self.world.nodes[node].metric(&format!("direct_{name}"))
+    }
+}
+
+#[test]
+fn newcomer_keeps_its_broadcasts_for_a_member_that_died_earlier() {
+    for seed in seeds(8) {
+        let level = 1 + seed as usize % 2;
+        let mut test = outage(seed, level);
+        until_dead(&mut test.world, seed, "m3");
+        // The first list of deaths is often lost.
+        test.world.net.loss = 0.3;
+        let newcomer = test.start_synced("newcomer", &[0]);
+        test.world.net.loss = 0.0;
+        let ticket = test.broadcast_from(newcomer);
+        test.run(5 * SECOND);
+        let expected = [[Ok(true); 2], [Err(Status::NotFound), Ok(false)]][level - 1];
+        assert_eq!([false, true].map(|waits| test.receipt(newcomer, ticket, waits)), expected);
+        test.heal();
+        assert_eq!(test.receipt(newcomer, ticket, false), Ok(true));
+        assert_eq!(test.count(3, "messages_received"), 1, "seed {seed}");
+    }
+}
+
+#[test]
+fn kept_broadcast_is_reported_as_lost_when_the_grace_ends() {
+    let mut test = outage(0, 2);
+    until_dead(&mut test.world, 0, "m3");
+    let newcomer = test.start_synced("newcomer", &[0]);
+    let ticket = test.broadcast_from(newcomer);
+    test.run(GRACE + 2 * SECOND);
+    assert_eq!(test.receipt(newcomer, ticket, true), Err(Status::NotFound));
+    assert_eq!(test.count(newcomer, "message_send_buffer_bytes"), 0);
+    let ticket = test.broadcast_from(newcomer);
+    test.run(SECOND);
+    assert_eq!(test.receipt(newcomer, ticket, false), Ok(true));
+    test.heal();
+    assert!(test.count(3, "message_gaps") > 0);
+}
+
+#[test]
+fn newcomer_keeps_nothing_for_a_member_that_has_exited() {
+    let mut test = outage(0, 2);
+    test.world.heal();
+    test.world.kill(3);
+    until_dead(&mut test.world, 0, "m3");
+    let newcomer = test.start_synced("newcomer", &[0]);
+    let ticket = test.broadcast_from(newcomer);
+    test.run(SECOND);
+    assert_eq!(test.receipt(newcomer, ticket, false), Ok(true));
+}
+
+#[test]
+fn seed_that_restarts_during_an_outage_causes_gaps_on_both_sides() {
+    for seed in seeds(4) {
+        let mut test = outage(seed, 1);
+        until_dead(&mut test.world, seed, "m3");
+        test.world.kill(3);
+        test.world.cuts.put(4, 1);
+        let seeds = [0, 3].map(|node| test.world.nodes[node].address.to_string()).to_vec();
+        let address = Some(test.world.nodes[3].address);
+        let start = Start { id: "restarted".to_owned(), seeds, address, ..Start::default() };
+        let restarted = test.world.spawn(start, |_| ());
+        test.until_synced(restarted);
+        test.apps.listen(&mut test.world, restarted);
+        test.run(2 * SECOND);
+        if seed % 2 == 0 {
+            test.broadcast_from(0);
+            test.broadcast_from(restarted);
+        }
+        test.heal();
+        let gaps = [1, 2, restarted].map(|node| test.count(node, "message_gaps"));
+        assert!(!gaps.contains(&0), "seed {seed}: {gaps:?}");
+    }
+}
+
+#[test]
+fn worker_that_starts_during_a_brief_outage_gets_a_gap_for_the_broadcasts_that_it_missed() {
+    for seed in seeds(4) {
+        let mut test = outage(seed, 1);
+        test.world.heal();
+        test.world.partition(&[0]);
+        let newcomer = test.start_synced("newcomer", &[1]);
+        test.apps.listen(&mut test.world, newcomer);
+        test.run(400 * MS);
+        test.broadcast_from(0);
+        test.heal();
+        assert!(test.count(newcomer, "message_gaps") > 0, "seed {seed}");
+    }
+}
+
+#[test]
+fn cold_start_and_rollout_cause_no_gap() {
+    for seed in seeds(4) {
+        let mut test = outage(seed, 2);
+        test.world.heal();
+        // These workers wait for their seed, and then find it at different times.
+        let waiting = (0..6).map(|n| {
+            let node = test.world.start(&format!("w{n}"), &[0], |it| it.bootstrap_timeout = GRACE);
+            test.world.cuts.put(node, 2 + n);
+            test.apps.listen(&mut test.world, node);
+            test.run(700 * MS);
+            node
+        });
+        let waiting: Vec<usize> = waiting.collect();
+        test.heal();
+        for old in 1..4 {
+            let new = test.start_synced(&format!("new{old}"), &waiting);
+            test.apps.listen(&mut test.world, new);
+            test.world.leave(old);
+            for _ in 0..100 {
+                test.broadcast_from(0);
+                test.run(20 * MS);
+            }
+        }
+        test.heal();
+        assert_eq!(test.world.sum("direct_message_gaps"), 0, "seed {seed}");
+    }
+}
