@@ -20,6 +20,10 @@ internal sealed class Backplane(
     private const ChangeKind Departures = ChangeKind.MemberLeft | ChangeKind.MemberDead
         | ChangeKind.MemberRestarted | ChangeKind.MemberBanned;
 
+    // GOSSIP_WAIT_ORDERED and GOSSIP_WAIT_RECEIVED of the C API.
+    private const int WaitOrdered = 13;
+    private const int WaitReceived = 14;
+
     // How long a message or a new client waits for the node. Exceeds the bootstrap timeout.
     internal static readonly TimeSpan ReadyTimeout = TimeSpan.FromSeconds(15);
 
@@ -112,7 +116,7 @@ internal sealed class Backplane(
         await sent.ConfigureAwait(false);
         try
         {
-            await node.WaitDeliveredAsync(null, token).ConfigureAwait(false);
+            await node.WaitForGoalAsync(WaitOrdered, 0, topic, token).ConfigureAwait(false);
         }
         catch (Exception error) when (
             error is ObjectDisposedException or GossipException { Status: GossipStatus.Left })
@@ -120,6 +124,10 @@ internal sealed class Backplane(
             // The message was accepted, and a leaving node flushes it.
         }
     }
+
+    /// <summary>Waits until the unreachable servers have returned, and have all messages.</summary>
+    internal Task WaitReceivedAsync(CancellationToken token) =>
+        node.WaitForGoalAsync(WaitReceived, 1, null, token);
 
     /// <summary>Waits until this process knows the servers, and they can answer it.</summary>
     internal async Task WaitReadyAsync(CancellationToken token)

@@ -1,4 +1,5 @@
 using System;
+using System.Globalization;
 using System.Threading;
 
 namespace ClusterGossip.SignalR;
@@ -8,14 +9,26 @@ namespace ClusterGossip.SignalR;
 /// A background job must not listen, because only a node without listeners waits for paused
 /// servers. Hubs therefore start listening with the web server, or on demand.
 /// </remarks>
-internal sealed class BackplaneNode(Node node, GossipBackplaneOptions options) : IDisposable
+internal sealed class BackplaneNode : IDisposable
 {
     private readonly CancellationTokenSource serving = new();
     private Changes? placeholder;
 
-    internal Node Node => node;
+    internal BackplaneNode(Node node, GossipBackplaneOptions options)
+    {
+        (Node, Options) = (node, options);
+        IsLevel2 = int.Parse(node.Setting("defaults"), CultureInfo.InvariantCulture) >= 2;
+        if (IsLevel2)
+        {
+            options.ApplyLevel2();
+        }
+    }
 
-    internal GossipBackplaneOptions Options => options;
+    internal Node Node { get; }
+
+    internal GossipBackplaneOptions Options { get; }
+
+    internal bool IsLevel2 { get; }
 
     /// <summary>Triggered when this process starts a web server.</summary>
     internal CancellationToken Serving => serving.Token;
@@ -23,7 +36,7 @@ internal sealed class BackplaneNode(Node node, GossipBackplaneOptions options) :
     internal void StartServing()
     {
         // A Startup class maps its hubs only after the host has waited for the sync.
-        placeholder ??= node.Listen("signalr");
+        placeholder ??= Node.Listen("signalr");
         serving.Cancel();
     }
 

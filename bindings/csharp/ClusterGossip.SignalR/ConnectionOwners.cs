@@ -14,7 +14,7 @@ namespace ClusterGossip.SignalR;
 /// No server knows the others' connections, so all get the command. Each gets its own request, so
 /// that a paused bystander causes no delay.
 /// </remarks>
-internal sealed class ConnectionOwners(Backplane backplane, bool waitsForUnreachable)
+internal sealed class ConnectionOwners(Backplane backplane, bool waitsForUnreachable, bool isLevel2)
 {
     // Every server answers whether it has the connection, and nobody is in this group.
     private static readonly Envelope Probe =
@@ -39,8 +39,17 @@ internal sealed class ConnectionOwners(Backplane backplane, bool waitsForUnreach
         timeout.CancelAfter(Backplane.AckTimeout);
         try
         {
-            await RunAsync(command, waitsForUnreachable ? timeout.Token : token)
+            string? owner = await RunAsync(command, waitsForUnreachable ? timeout.Token : token)
                 .ConfigureAwait(false);
+            if (owner == null && waitsForUnreachable && isLevel2)
+            {
+                // The owner may have been unreachable ever since this process started.
+                await backplane.WaitReceivedAsync(timeout.Token).ConfigureAwait(false);
+            }
+        }
+        catch (GossipNotFoundException error)
+        {
+            throw new IOException("The group change may not have been applied.", error);
         }
         catch (OperationCanceledException) when (!token.IsCancellationRequested)
         {

@@ -147,6 +147,18 @@ namespace ClusterGossip
             CancellationToken cancellationToken = default) => WaitAsync(Constants.WaitSendRoom,
                 (ulong)Arguments.Size(size, nameof(size)), timeout, cancellationToken);
 
+        /// <summary>
+        /// Waits for one of the C API's <c>GOSSIP_WAIT_*</c> goals on behalf of the SignalR
+        /// package. Not intended for applications.
+        /// </summary>
+        [System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
+        public async Task WaitForGoalAsync(int wait, ulong number, string? topic,
+            CancellationToken cancellationToken)
+        {
+            using Watch watch = Watch.Goal(this, wait, number, topic);
+            await watch.WaitAsync(0, null, cancellationToken).ConfigureAwait(false);
+        }
+
         private static ChangeFilter Listener(string topic, bool noSelf, bool replies) =>
             new ChangeFilter
             {

@@ -9,4 +9,6 @@ export interface WaitOptions extends Abortable {
 export declare function wait<T>(watch: number, options: WaitOptions, look: (flags: number) => T): Promise<T>;
 /** Waits until the condition of a watch holds, and frees the watch. */
 export declare function waitOnce(watch: number, options?: WaitOptions): Promise<void>;
+/** Like `waitFor`, for a goal that concerns the listeners of a topic. */
+export declare const waitForTopic: (node: number, goal: number, topic: string) => Promise<void>;
 export declare function waitFor(node: number, goal: number, n: c.Integer, options?: WaitOptions): Promise<void>;

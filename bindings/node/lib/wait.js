@@ -34,7 +34,7 @@ var __importStar = (this && this.__importStar) || (function () {
     };
 })();
 Object.defineProperty(exports, "__esModule", { value: true });
-exports.WAIT_OPTIONS = void 0;
+exports.waitForTopic = exports.WAIT_OPTIONS = void 0;
 exports.wait = wait;
 exports.waitOnce = waitOnce;
 exports.waitFor = waitFor;
@@ -74,6 +74,9 @@ async function waitOnce(watch, options = {}) {
     const held = wait(watch, options, (flags) => c.gossip_watch_wait(watch, flags, 0));
     await held.finally(() => c.gossip_watch_free(watch));
 }
+/** Like `waitFor`, for a goal that concerns the listeners of a topic. */
+const waitForTopic = async (node, goal, topic) => waitOnce(c.gossip_watch_node(node, goal, 0, topic));
+exports.waitForTopic = waitForTopic;
 async function waitFor(node, goal, n, options = {}) {
     (0, options_1.checkOptions)("a wait", options, exports.WAIT_OPTIONS);
     return waitOnce(c.gossip_watch_node(node, goal, n, undefined), options);

@@ -41,6 +41,10 @@ export async function waitOnce(watch: number, options: WaitOptions = {}): Promis
   await held.finally(() => c.gossip_watch_free(watch));
 }
 
+/** Like `waitFor`, for a goal that concerns the listeners of a topic. */
+export const waitForTopic = async (node: number, goal: number, topic: string): Promise<void> =>
+  waitOnce(c.gossip_watch_node(node, goal, 0, topic));
+
 export async function waitFor(node: number, goal: number, n: c.Integer, options: WaitOptions = {}) {
   checkOptions("a wait", options, WAIT_OPTIONS);
   return waitOnce(c.gossip_watch_node(node, goal, n, undefined), options);

@@ -25,8 +25,8 @@ namespace ClusterGossip.Interop
         internal Dispatcher? Computer { get; set; }
 
         /// <summary>Watches the node itself. wait is one of <c>Constants.Wait...</c>.</summary>
-        internal static Watch Goal(Node node, int wait, ulong number) =>
-            new Watch(node, Calls.gossip_watch_node(node, wait, number, null))
+        internal static Watch Goal(Node node, int wait, ulong number, string? topic = null) =>
+            new Watch(node, Calls.gossip_watch_node(node, wait, number, topic))
             { hidesLeaving = wait != Constants.WaitLeft };
 
         internal static Watch Consensus(Node node, Agreement on)

@@ -44,8 +44,6 @@ export declare class Backplane {
     /** Collects the responses of all other servers, except for servers that stop meanwhile. */
     request(namespace: string, command: Command, timeout?: number): Promise<Responses>;
     warn(what: string, cause: unknown): void;
-    /** Throws if the node keeps events for a server, which `node.waitSent` skips. */
-    private checkReachable;
     private listen;
     private receive;
     private reportGap;

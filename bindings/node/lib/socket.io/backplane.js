@@ -2,9 +2,12 @@
 "use strict";
 Object.defineProperty(exports, "__esModule", { value: true });
 exports.Backplane = void 0;
+const config_1 = require("../config");
 const convert_1 = require("../convert");
 const errors_1 = require("../errors");
+const constants_1 = require("../generated/constants");
 const node_1 = require("../node");
+const wait_1 = require("../wait");
 const commands_1 = require("./commands");
 const inbox_1 = require("./inbox");
 const open_1 = require("./open");
@@ -61,7 +64,7 @@ class Backplane {
         if (!node)
             this.warnings = this.node.changes({ kinds: ["warning"] });
         if (!this.writeOnly)
-            this.listen(ordered ?? false);
+            this.listen(ordered ?? (0, config_1.hasJoinDefaults)(this.node.handle));
     }
     attach(namespace, receiver) {
         this.receivers.set(namespace, receiver);
@@ -88,8 +91,7 @@ class Backplane {
         const isComplete = !this.hasDropped;
         this.hasDropped = false;
         try {
-            await this.node.waitSent({ timeout });
-            this.checkReachable();
+            await (0, wait_1.waitFor)(this.node.handle, constants_1.WAIT_RECEIVED, 0, { timeout });
             return isComplete;
         }
         catch (error) {
@@ -102,7 +104,7 @@ class Backplane {
     async waitDelivered() {
         await this.outbox.drained;
         // A leaving node still delivers the messages that it has accepted.
-        await this.node.waitDelivered().catch((error) => (0, errors_1.tolerate)(error, "CLOSED", "LEFT"));
+        await (0, wait_1.waitForTopic)(this.node.handle, constants_1.WAIT_ORDERED, this.topic).catch((error) => (0, errors_1.tolerate)(error, "CLOSED", "LEFT"));
     }
     /** With `ordered`, keeps a local operation from overtaking the commands that have arrived. */
     catchUp() {
@@ -147,15 +149,6 @@ class Backplane {
     warn(what, cause) {
         // A parser error can quote bytes that a peer has sent.
         this.logger.warn(`cluster-gossip: ${what}: ${String(cause)}`.replace(/\p{Cc}/gu, " "));
-    }
-    /** Throws if the node keeps events for a server, which `node.waitSent` skips. */
-    checkReachable() {
-        const kept = this.node.listenersWithGrace(this.topic);
-        const alive = new Set(this.node.listeners(this.topic));
-        const member = kept.find((id) => !alive.has(id));
-        if (member && this.node.metrics().direct_message_send_buffer_bytes) {
-            throw new errors_1.GossipError("TIMEOUT", `${member} is unreachable, and only this process has its events`);
-        }
     }
     listen(ordered) {
         if (this.node.listeners(this.topic).includes(this.node.id)) {

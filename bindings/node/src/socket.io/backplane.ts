@@ -4,10 +4,13 @@
 // those clients wait until the cluster knows of the new listener.
 import type { Changes } from "../changes";
 import type { AttachedNode } from "../cluster";
+import { hasJoinDefaults } from "../config";
 import { callable, integer, invalid } from "../convert";
 import { attempt, GossipError, tolerate } from "../errors";
+import { WAIT_ORDERED, WAIT_RECEIVED } from "../generated/constants";
 import type { Change } from "../generated/records";
 import { Node } from "../node";
+import { waitFor, waitForTopic } from "../wait";
 import { type Command, validate } from "./commands";
 import { Inbox } from "./inbox";
 import { openNode } from "./open";
@@ -67,7 +70,7 @@ export class Backplane {
     if (!node && this.node instanceof Node) this.ownNode = this.node;
     this.outbox = new Outbox(this.node.handle);
     if (!node) this.warnings = this.node.changes({ kinds: ["warning"] });
-    if (!this.writeOnly) this.listen(ordered ?? false);
+    if (!this.writeOnly) this.listen(ordered ?? hasJoinDefaults(this.node.handle));
   }
 
   attach(namespace: string, receiver: Receiver): void {
@@ -95,8 +98,7 @@ export class Backplane {
     const isComplete = !this.hasDropped;
     this.hasDropped = false;
     try {
-      await this.node.waitSent({ timeout });
-      this.checkReachable();
+      await waitFor(this.node.handle, WAIT_RECEIVED, 0, { timeout });
       return isComplete;
     } catch (error) {
       if (!(error instanceof GossipError)) throw error;
@@ -108,7 +110,9 @@ export class Backplane {
   async waitDelivered(): Promise<void> {
     await this.outbox.drained;
     // A leaving node still delivers the messages that it has accepted.
-    await this.node.waitDelivered().catch((error) => tolerate(error, "CLOSED", "LEFT"));
+    await waitForTopic(this.node.handle, WAIT_ORDERED, this.topic).catch((error) =>
+      tolerate(error, "CLOSED", "LEFT"),
+    );
   }
 
   /** With `ordered`, keeps a local operation from overtaking the commands that have arrived. */
@@ -164,19 +168,6 @@ export class Backplane {
   warn(what: string, cause: unknown): void {
     // A parser error can quote bytes that a peer has sent.
     this.logger.warn(`cluster-gossip: ${what}: ${String(cause)}`.replace(/\p{Cc}/gu, " "));
-  }
-
-  /** Throws if the node keeps events for a server, which `node.waitSent` skips. */
-  private checkReachable(): void {
-    const kept = this.node.listenersWithGrace(this.topic);
-    const alive = new Set(this.node.listeners(this.topic));
-    const member = kept.find((id) => !alive.has(id));
-    if (member && this.node.metrics().direct_message_send_buffer_bytes) {
-      throw new GossipError(
-        "TIMEOUT",
-        `${member} is unreachable, and only this process has its events`,
-      );
-    }
   }
 
   private listen(ordered: boolean): void {

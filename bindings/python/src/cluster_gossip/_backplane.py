@@ -8,7 +8,6 @@ import logging
 import os
 import threading
 import time
-from collections import deque
 from contextlib import closing, contextmanager, suppress
 from typing import Any, Callable, Iterator, Mapping
 from weakref import WeakSet, WeakValueDictionary
@@ -18,8 +17,8 @@ from ._feeds import Changes
 from ._node import Node
 from ._options import Settings
 from ._records import Change
-from ._settings import encode, takes_secrets
-from ._watch import goal
+from ._settings import UNSET, encode, takes_secrets
+from ._watch import Watch, goal
 
 logger = logging.getLogger("cluster_gossip")
 
@@ -40,8 +39,6 @@ _locks: dict[int, threading.RLock] = {}
 _borrowed: WeakSet[Node] = WeakSet()
 # The nodes that were closed because the process is about to exit.
 _retired: WeakSet[Node] = WeakSet()
-# The topics of the latest sends. The library lists unreachable listeners only by topic.
-_recent_topics: deque[str] = deque(maxlen=1024)
 
 
 def setup_lock() -> threading.RLock:
@@ -53,7 +50,12 @@ class Backplane:
     """Opens a node on first use in each process, and sends through it."""
 
     @takes_secrets
-    def __init__(self, node: Node | None, settings: Mapping[str, Any]) -> None:
+    def __init__(
+        self, node: Node | None, settings: Mapping[str, Any], ordered: bool, write_only: bool = False
+    ) -> None:
+        # A string such as "false" from an environment variable would count as true.
+        if ordered is not UNSET and not isinstance(ordered, bool):
+            raise TypeError(f"ordered must be True or False, got {ordered!r}")
         if unknown := ", ".join(sorted(settings.keys() - Settings.__annotations__.keys())):
             raise TypeError(
                 f"unknown option {unknown}: remove Redis options, and see "
@@ -67,6 +69,10 @@ class Backplane:
                 "the cluster name is missing: set the option cluster, or CLUSTER_GOSSIP_CLUSTER, "
                 "to a name that is unique to this application"
             )
+        self._is_level_2 = _is_level_2(node, settings)
+        self.is_ordered = self._is_level_2 if ordered is UNSET else ordered
+        if write_only and self._is_level_2 and not os.getenv("CLUSTER_GOSSIP_REQUIRE_PEER"):
+            settings = {"require_peer": True, **settings}
         self._node = node
         self._settings = {"backplane": True, **settings} if node is None else None
         if node is not None:
@@ -104,7 +110,6 @@ class Backplane:
 
     def send(self, topic: str, data: bytes) -> int:
         """Sends to all listeners, once the node is synced and has buffer space."""
-        _recent_topics.append(topic)
         node = self.node()
         start = time.monotonic()
         while True:
@@ -115,7 +120,6 @@ class Backplane:
 
     async def send_async(self, topic: str, data: bytes, send: Send = Node.send) -> int:
         """Like :meth:`send`. A message never overtakes a waiting message of the same event loop."""
-        _recent_topics.append(topic)
         node, loop = self.node(), asyncio.get_running_loop()
         if loop not in self._turns:
             # Not suppress, which costs a microsecond per message.
@@ -146,27 +150,33 @@ class Backplane:
             if self._last_sent == last_sent:
                 raise
 
-    def wait_delivered(self) -> None:
-        """Waits until every responsive receiver has queued the messages sent so far.
+    def wait_ordered(self, topic: str) -> None:
+        """Waits until the topic's responsive listeners have queued the messages sent so far.
 
         It needs no timeout, because the library skips a receiver that makes no progress.
         """
         assert self._node is not None
         with suppress(*_HAS_STOPPED):
+            watch = goal(self._node, _constants.WAIT_ORDERED, topic=topic)
             if _green.is_patched():
-                _wait_delivered_green(self._node)
+                _wait_green(self._node, watch)
             else:
-                self._node.wait_delivered()
+                watch.wait_once(None)
 
-    async def wait_delivered_async(self) -> None:
+    async def wait_ordered_async(self, topic: str) -> None:
         assert self._node is not None
         with suppress(*_HAS_STOPPED):
-            await self._node.wait_delivered_async()
+            await goal(self._node, _constants.WAIT_ORDERED, topic=topic).wait_once_async(None)
+
+    def watch_change(self) -> Watch | None:
+        """Returns what a job awaits after a group change, which its exit would otherwise lose."""
+        if self._is_level_2 and self.node().setting("require_peer") == "on":
+            return goal(self.node(), _constants.WAIT_RECEIVED, 1)
+        return None
 
 
-def _wait_delivered_green(node: Node) -> None:
+def _wait_green(node: Node, watch: Watch) -> None:
     """Waits on a queue, because polling would limit a greenlet to 100 sends per second."""
-    watch = goal(node, _constants.WAIT_DELIVERED)
     with closing(watch), Changes(node, watch.subscriber(_constants.EVENTS_WAIT)) as events:
         while not events.ended:
             with suppress(errors.TimeoutError):
@@ -175,11 +185,11 @@ def _wait_delivered_green(node: Node) -> None:
             events.take()
 
 
-def check_ordered(ordered: object) -> bool:
-    # A string such as "false" from an environment variable would count as true.
-    if not isinstance(ordered, bool):
-        raise TypeError(f"ordered must be True or False, got {ordered!r}")
-    return ordered
+def _is_level_2(node: Node | None, settings: Mapping[str, Any]) -> bool:
+    """Reads the level without opening a node. The library rejects an invalid level later."""
+    given = settings.get("defaults") or os.getenv("CLUSTER_GOSSIP_DEFAULTS", "")
+    level = str(given if node is None else node.setting("defaults")).strip()
+    return level.isdecimal() and int(level) >= _constants.JOIN_DEFAULTS
 
 
 @takes_secrets
@@ -209,16 +219,6 @@ def open_nodes() -> list[Node]:
     """Returns the open nodes of all adapters in this process."""
     with setup_lock():
         return [node for node in {*_nodes.values(), *_borrowed} if not node.closed]
-
-
-def check_reachable(node: Node) -> None:
-    """Raises an error if the node keeps messages for a worker, which ``wait_sent`` skips."""
-    if not node.metrics()["direct_message_send_buffer_bytes"]:
-        return
-    for topic in set(_recent_topics):
-        if members := set(node.listeners_with_grace(topic)) - set(node.listeners(topic)):
-            text = f"member {min(members)} is unreachable, and only this process has its messages"
-            raise errors.make(_constants.ERR_TIMEOUT, text)
 
 
 def retire_nodes() -> list[Node]:

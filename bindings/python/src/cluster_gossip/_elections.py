@@ -2,27 +2,13 @@
 
 from __future__ import annotations
 
-from typing import cast
-
 from . import _calls, _termination
 from ._constants import JOB_NO_RETRY, JOB_ONCE, JOB_RETRY
 from ._leader import Candidacy, LeaseLostError, Quorum, election
 from ._leader_job import AsyncWork, LeaderJob, Work
+from ._settings import UNSET
 from ._state import State
 from ._times import Seconds, milliseconds
-
-
-class _Unset(int):
-    """The default of ``retry``, which the level decides.
-
-    It equals the released default, False, for programs that inspect the signature.
-    """
-
-    def __repr__(self) -> str:
-        return "False"
-
-
-_UNSET = cast(bool, _Unset())
 
 
 class Elections(State):
@@ -36,7 +22,7 @@ class Elections(State):
         quorum: Quorum = "auto",
         lease: Seconds = 3,
         watchdog: Seconds | None = None,
-        retry: bool = _UNSET,
+        retry: bool = UNSET,
     ) -> None:
         """Calls ``work(lead)`` whenever this node leads, until the node leaves or is closed.
 
@@ -59,7 +45,7 @@ class Elections(State):
         quorum: Quorum = "auto",
         lease: Seconds = 3,
         watchdog: Seconds | None = None,
-        retry: bool = _UNSET,
+        retry: bool = UNSET,
     ) -> None:
         """Like :meth:`run_as_leader`, but runs the work in a task that ends with its term.
 
@@ -113,10 +99,10 @@ class Elections(State):
         quorum: Quorum = "auto",
         lease: Seconds = 3,
         watchdog: Seconds | None = None,
-        retry: bool = _UNSET,
+        retry: bool = UNSET,
     ) -> LeaderJob:
         """Starts to campaign like :meth:`run_as_leader`, and returns a job to run and stop."""
-        flags = 0 if retry is _UNSET else JOB_RETRY if retry else JOB_NO_RETRY
+        flags = 0 if retry is UNSET else JOB_RETRY if retry else JOB_NO_RETRY
         return self._job(election(name, quorum, lease), watchdog, flags, None)
 
     def _job(

@@ -266,9 +266,9 @@ def consensus(
     return found
 
 
-def goal(node: OpenNode, wait: int, number: int = 0) -> Watch:
+def goal(node: OpenNode, wait: int, number: int = 0, topic: str | None = None) -> Watch:
     """Watches until a condition of the node holds. ``wait`` is one of ``WAIT_...``."""
-    return Watch(node, _calls.gossip_watch_node, wait, number, None)
+    return Watch(node, _calls.gossip_watch_node, wait, number, topic)
 
 
 def held(node: OpenNode, seq: int, holders: Holders) -> Watch:

@@ -14,8 +14,10 @@ from contextlib import contextmanager
 from typing import Iterator
 
 from . import errors
-from ._backplane import TIMEOUT, check_reachable, logger, open_nodes, retire_nodes
+from ._backplane import TIMEOUT, logger, open_nodes, retire_nodes
+from ._constants import WAIT_RECEIVED
 from ._times import Seconds
+from ._watch import goal
 
 __all__ = ["aclose", "close", "wait_sent", "wait_sent_async"]
 
@@ -30,8 +32,7 @@ def wait_sent(timeout: Seconds = TIMEOUT) -> bool:
     failures: list[Exception] = []
     for node in open_nodes():
         with _collecting(failures):
-            node.wait_sent(timeout)
-            check_reachable(node)
+            goal(node, WAIT_RECEIVED).wait_once(timeout)
     return not failures
 
 
@@ -40,8 +41,7 @@ async def wait_sent_async(timeout: Seconds = TIMEOUT) -> bool:
     failures: list[Exception] = []
     for node in open_nodes():
         with _collecting(failures):
-            await node.wait_sent_async(timeout)
-            check_reachable(node)
+            await goal(node, WAIT_RECEIVED).wait_once_async(timeout)
     return not failures
 
 

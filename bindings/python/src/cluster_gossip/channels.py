@@ -3,7 +3,7 @@
     CHANNEL_LAYERS = {
         "default": {
             "BACKEND": "cluster_gossip.channels.GossipChannelLayer",
-            "CONFIG": {"cluster": "chat", "ordered": True},
+            "CONFIG": {"defaults": 2, "cluster": "chat", "secret": SECRET_KEY},
         },
     }
 
@@ -22,7 +22,7 @@ from channels.exceptions import ChannelFull, MessageTooLarge  # type: ignore
 from channels.layers import BaseChannelLayer  # type: ignore
 
 from . import backplanes, errors
-from ._backplane import TIMEOUT, Backplane, Send, check_ordered, logger, setup_lock
+from ._backplane import TIMEOUT, Backplane, Send, logger, setup_lock
 from ._channel_router import (
     Router,
     owner_of,
@@ -32,7 +32,7 @@ from ._channel_router import (
     send_to_others,
 )
 from ._node import Node
-from ._settings import takes_secrets
+from ._settings import UNSET, takes_secrets
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack
@@ -49,7 +49,7 @@ class GossipChannelLayer(BaseChannelLayer):  # type: ignore[misc]
     """Sends each message directly to the workers that have a receiver for it.
 
     - ``ordered`` makes a send wait until its receivers have queued the message, which then precedes
-      the later sends of every process.
+      the later sends of every process. It is on by default with ``defaults=2``.
     - ``gap_message`` is delivered to each consumer that may have missed messages.
     - ``prefix`` separates several layers in one cluster.
     - ``expiry`` is the TTL of an unread message, in seconds.
@@ -65,7 +65,7 @@ class GossipChannelLayer(BaseChannelLayer):  # type: ignore[misc]
     def __init__(
         self,
         *,
-        ordered: bool = False,
+        ordered: bool = UNSET,
         gap_message: Mapping[str, Any] | None = None,
         prefix: str = "asgi",
         expiry: float = 60,
@@ -83,12 +83,11 @@ class GossipChannelLayer(BaseChannelLayer):  # type: ignore[misc]
         has_type = isinstance(gap_message, Mapping) and "type" in gap_message
         if gap_message is not None and not has_type:
             raise TypeError(f'gap_message must be a dictionary with a "type", got {gap_message!r}')
-        self._ordered = check_ordered(ordered)
         self._gap_message = gap_message
         super().__init__(expiry=expiry, capacity=capacity)
         self.channel_capacity = self.compile_capacities(channel_capacity or {})
         self.prefix, self.group_expiry = prefix, group_expiry
-        self._backplane = Backplane(node, settings)
+        self._backplane = Backplane(node, settings, ordered)
         self._cached_router: Router | None = None
 
     def get_node(self) -> Node:
@@ -107,17 +106,18 @@ class GossipChannelLayer(BaseChannelLayer):  # type: ignore[misc]
         router, owner, body = self._router(), owner_of(channel), self.serialize(message)
         self._catch_up()
         is_local = owner == router.id
+        topic = router.topic("c", channel) if owner is None else router.topic("p", owner)
         if owner is None:
             send = send_to_one if router.is_receiving(channel) else send_to_one_with_grace
-            is_local = not await self._send(router.topic("c", channel), pack("", body), send)
+            is_local = not await self._send(topic, pack("", body), send)
             if is_local and not router.is_receiving(channel):
                 text = "no worker receives on channel %r, so the message stays in this process"
                 logger.warning(text, channel)
         elif not is_local:
-            await self._send(router.topic("p", owner), pack(channel, body))
+            await self._send(topic, pack(channel, body))
         if is_local and not router.put(channel, body):
             raise ChannelFull(channel)
-        await self._finish_send(is_remote=not is_local)
+        await self._finish_send(topic, is_remote=not is_local)
 
     async def receive(self, channel: str) -> Any:
         """Waits for a channel's next message. Cancelling the wait loses no message."""
@@ -153,9 +153,10 @@ class GossipChannelLayer(BaseChannelLayer):  # type: ignore[misc]
         self.require_valid_group_name(group)
         router, body = self._router(), self.serialize(message)
         self._catch_up()
-        receivers = await self._send(router.topic("g", group), pack("", body))
+        topic = router.topic("g", group)
+        receivers = await self._send(topic, pack("", body))
         router.put_group(group, body)
-        await self._finish_send(is_remote=receivers > 0)
+        await self._finish_send(topic, is_remote=receivers > 0)
 
     async def flush(self) -> None:
         """Discards the unread messages and group memberships of this process."""
@@ -182,12 +183,12 @@ class GossipChannelLayer(BaseChannelLayer):  # type: ignore[misc]
         return None if self._gap_message is None else self.serialize(self._gap_message)
 
     def _catch_up(self) -> None:
-        if self._ordered:
+        if self._backplane.is_ordered:
             self._router().catch_up()
 
-    async def _finish_send(self, is_remote: bool) -> None:
-        if self._ordered and is_remote:
-            await self._backplane.wait_delivered_async()
+    async def _finish_send(self, topic: str, is_remote: bool) -> None:
+        if self._backplane.is_ordered and is_remote:
+            await self._backplane.wait_ordered_async(topic)
         # A send may not have waited at all, so a loop of sends could starve the other tasks.
         await asyncio.sleep(0)
 
@@ -231,6 +232,8 @@ class GossipChannelLayer(BaseChannelLayer):  # type: ignore[misc]
             pass
         except errors.TimeoutError as error:
             logger.warning("channel %r did not confirm a change of %r: %s", channel, group, error)
+        if watch := self._backplane.watch_change():
+            await watch.wait_once_async(TIMEOUT)
         listeners = router.node.listeners_with_grace
         if is_added and set(listeners(topic)) - set(listeners(router.topic("g", group))):
             # Nobody queues the group's messages for the owner until it has applied the change.

@@ -22,7 +22,6 @@ from . import _green, _socketio_codec, errors
 from ._backplane import (
     TIMEOUT,
     Backplane,
-    check_ordered,
     log_gap,
     log_malformed,
     logger,
@@ -31,7 +30,7 @@ from ._backplane import (
 from ._feeds import AsyncChanges, Changes
 from ._node import Node
 from ._records import Change
-from ._settings import takes_secrets
+from ._settings import UNSET, takes_secrets
 from ._socketio_backlog import Backlog
 
 if TYPE_CHECKING:
@@ -40,6 +39,8 @@ if TYPE_CHECKING:
     from ._options import Settings
 
 __all__ = ["AsyncGossipManager", "GossipManager"]
+
+_ROOM_CHANGES = ("enter_room", "leave_room", "close_room", "disconnect")
 
 
 class _NodeClosed(BaseException):
@@ -62,7 +63,7 @@ class _Manager:
         write_only: bool = False,
         logger: logging.Logger | None = None,
         json: Any = None,
-        ordered: bool = False,
+        ordered: bool = UNSET,
         on_gap: Callable[[], object] | None = None,
         node: Node | None = None,
         **settings: Unpack[Settings],
@@ -71,11 +72,11 @@ class _Manager:
             raise TypeError(f"on_gap must be a function without arguments, got {on_gap!r}")
         if inspect.iscoroutinefunction(on_gap) and not isinstance(self, AsyncPubSubManager):
             raise TypeError(f"on_gap is the coroutine function {on_gap!r}: use AsyncGossipManager")
-        self._ordered = check_ordered(ordered)
         self._on_gap = on_gap or (lambda: None)
         super().__init__(channel, write_only, logger)  # type: ignore[call-arg]
         self.json: Any = json or getattr(self, "json", standard_json)
-        self._backplane = Backplane(node, settings)
+        self._backplane = Backplane(node, settings, ordered, write_only)
+        self._ordered = self._backplane.is_ordered
         self._topic = f"python-socketio:{channel}"
         # The node on which the manager listens, and whether the other servers know that.
         self._listening_node: Node | None = None
@@ -132,7 +133,7 @@ class GossipManager(_Manager, PubSubManager):  # type: ignore[misc]
     """Replaces ``socketio.RedisManager``, and takes the same arguments except the Redis options.
 
     - ``ordered`` makes an emit wait until the other servers have queued the event, which then
-      precedes the later emits of every process.
+      precedes the later emits of every process. It is on by default with ``defaults=2``.
     - ``on_gap`` is called without arguments when this server's clients may have missed events.
     - ``node`` is an open node to use. Otherwise the manager opens a node on first use, with the
       remaining arguments and the ``CLUSTER_GOSSIP_*`` variables. ``cluster`` is required.
@@ -175,7 +176,9 @@ class GossipManager(_Manager, PubSubManager):  # type: ignore[misc]
         # Includes this node, because a write-only manager may share it with a server.
         self._backplane.send(self._topic, _socketio_codec.encode(self.json, data))
         if self._ordered:
-            self._backplane.wait_delivered()
+            self._backplane.wait_ordered(self._topic)
+        if data.get("method") in _ROOM_CHANGES and (watch := self._backplane.watch_change()):
+            watch.wait_once(TIMEOUT)
 
     def _handle_emit(self, message: dict[str, Any]) -> None:
         if backlog := self._backlog_ahead_of(_green.current_runner()):
@@ -247,7 +250,9 @@ class AsyncGossipManager(_Manager, AsyncPubSubManager):  # type: ignore[misc]
             await self._wait_listening()
         await self._backplane.send_async(self._topic, _socketio_codec.encode(self.json, data))
         if self._ordered:
-            await self._backplane.wait_delivered_async()
+            await self._backplane.wait_ordered_async(self._topic)
+        if data.get("method") in _ROOM_CHANGES and (watch := self._backplane.watch_change()):
+            await watch.wait_once_async(TIMEOUT)
         # Sending rarely waits, so a loop of emits would otherwise starve the other tasks.
         await asyncio.sleep(0)
 
