@@ -36,6 +36,11 @@ pub enum Behavior {
     OrderedHandlers,
     ParsedText,
     WorkerLabel,
+    HostedJobStop,
+    HostOptions,
+    UniqueActorAddress,
+    ProviderWeight,
+    PublishedActorCounts,
 }
 
 /// One difference between a level and the level below it.
@@ -52,8 +57,8 @@ const fn level_2(behavior: Behavior, columns: [&'static str; 3]) -> Change {
     Change { behavior, level: 2, columns }
 }
 
-/// All differences between the levels. The bindings implement the rows about handlers, and
-/// most rows about adapters.
+/// All differences between the levels. The bindings implement the rows about handlers and
+/// frameworks.
 pub const CHANGES: &[Change] = &[
     level_2(
         Behavior::PortRange,
@@ -197,6 +202,36 @@ pub const CHANGES: &[Change] = &[
             "Prometheus series",
             "The workers of a host have the same labels",
             "Each series has the label `worker`, which is the node's port",
+        ],
+    ),
+    level_2(
+        Behavior::HostedJobStop,
+        [
+            "Shutdown of a .NET host",
+            "Leader jobs are cancelled after the web server has drained",
+            "They are cancelled at the signal, and get five sixths of `ShutdownTimeout`. The node \
+             gets up to 3 s beyond that timeout to leave.",
+        ],
+    ),
+    level_2(Behavior::HostOptions, ["`WarmUp` and `CallLifecycleMethods` in .NET", "Off", "On"]),
+    level_2(
+        Behavior::UniqueActorAddress,
+        [
+            "A Proto.Actor member advertises the address of a running member",
+            "An error in the log",
+            "Its start also fails",
+        ],
+    ),
+    level_2(
+        Behavior::ProviderWeight,
+        ["Default of `weight` in a Proto.Actor provider", "1", "0, so that its node owns no keys"],
+    ),
+    level_2(
+        Behavior::PublishedActorCounts,
+        [
+            "A Proto.Actor provider's actor counts",
+            "Readable only inside a member",
+            "Published whenever they change",
         ],
     ),
 ];

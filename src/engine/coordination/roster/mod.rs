@@ -509,7 +509,8 @@ impl Roster {
         } else if self.founders(cx) < cx.settings.roster_founders {
             format!(
                 "it has found no roster, and only {} of the {} joining nodes needed to bootstrap \
-                 one (roster_founders)",
+                 one (roster_founders); start another member, or lower roster_founders if the \
+                 other hosts are gone for good",
                 self.founders(cx),
                 cx.settings.roster_founders
             )
