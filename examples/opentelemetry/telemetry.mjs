@@ -4,7 +4,7 @@ import { millisToHrTime } from "@opentelemetry/core";
 import { OTLPMetricExporter } from "@opentelemetry/exporter-metrics-otlp-proto";
 import * as resources from "@opentelemetry/resources";
 import * as sdk from "@opentelemetry/sdk-metrics";
-import { leaveOnSignals, Node } from "cluster-gossip";
+import { join } from "cluster-gossip";
 import parsePrometheus from "parse-prometheus-text-format";
 
 function histogram({ buckets, count, sum }) {
@@ -45,9 +45,7 @@ function nodeProducer(node) {
   };
 }
 
-leaveOnSignals();
-const node = new Node({}, { env: true });
-node.logTo(console);
+const node = await join("default");
 
 diag.setLogger(new DiagConsoleLogger(), DiagLogLevel.WARN); // logs failed exports
 const reader = new sdk.PeriodicExportingMetricReader({

@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from contextlib import suppress
 from threading import Event
 
-from cluster_gossip import Node, leave_on_signals
+from cluster_gossip import Node, join
 from cluster_gossip.prometheus import NodeCollector
 from opentelemetry.exporter.otlp.proto.http.metric_exporter import OTLPMetricExporter
 from opentelemetry.sdk.metrics import MeterProvider, export
@@ -25,7 +25,7 @@ def histogram(family: Metric, start: int, now: int) -> export.Histogram:
     # A Prometheus bucket includes all lower buckets, and an OpenTelemetry bucket does not.
     totals = [int(bucket.value) for bucket in buckets]
     point = export.HistogramDataPoint(
-        attributes={},
+        attributes={key: it for key, it in buckets[0].labels.items() if key != "le"},
         start_time_unix_nano=start,
         time_unix_nano=now,
         count=totals[-1],
@@ -59,9 +59,7 @@ class NodeProducer(export.MetricProducer):
             yield export.ScopeMetrics(InstrumentationScope("cluster-gossip"), metrics, "")
 
 
-leave_on_signals()
-with Node.from_env() as node, suppress(KeyboardInterrupt):
-    node.log_to()
+with join("default") as node, suppress(KeyboardInterrupt):
     reader = export.PeriodicExportingMetricReader(
         OTLPMetricExporter(), metric_producers=[NodeProducer(node)]
     )

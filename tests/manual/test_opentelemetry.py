@@ -87,7 +87,8 @@ def receiver(monkeypatch: pytest.MonkeyPatch) -> Iterator[Receiver]:
 
 
 def labels(attributes: Iterable[KeyValue]) -> dict[str, str]:
-    return {it.key: it.value.string_value for it in attributes}
+    """Omits the label `worker`, which is the port of each node."""
+    return {it.key: it.value.string_value for it in attributes if it.key != "worker"}
 
 
 def install(language: str, folder: Path) -> str:

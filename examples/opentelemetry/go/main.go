@@ -21,14 +21,11 @@ import (
 )
 
 func run(ctx context.Context) error {
-	node, err := cg.OpenEnv()
+	node, err := cg.Join(ctx, "default")
 	if err != nil {
 		return err
 	}
 	defer node.Close()
-	if err := node.LogTo(context.Background(), slog.Default()); err != nil {
-		return err
-	}
 
 	exporter, err := otlpmetrichttp.New(ctx)
 	if err != nil {
