@@ -38,7 +38,8 @@ type leaderJob struct {
 	isScheduled bool
 }
 
-// RunAsLeader calls work whenever this node leads the named election.
+// RunAsLeader calls work whenever this node leads the named election. For periodic work, prefer
+// [Node.Schedule].
 //
 // The context of work is done when the term ends, when ctx is done, and before the node leaves.
 // Once work has returned, the node releases the lease and campaigns again, also after a ban is

@@ -10,7 +10,7 @@ import (
 
 // Open opens a node with the settings of a [Config] or [Options]. It binds the sockets and starts
 // to join the cluster, without waiting for a peer. Use [Node.WaitSynced] or [Node.WaitForMembers]
-// to wait.
+// to wait. Prefer [Join], which also selects better defaults.
 //
 // It fails with ErrUnknownSetting or ErrBadSetting (the message names the problem), ErrBind,
 // ErrAdvertise or ErrNoResources.
@@ -30,7 +30,7 @@ func OpenFile(path string, overrides ...Configuration) (*Node, error) {
 
 // OpenEnv opens a node like [OpenFile], with the settings of environment variables, such as
 // CLUSTER_GOSSIP_SEEDS for the setting seeds. An error names the variable. A variable with this
-// prefix that is no setting causes ErrUnknownSetting.
+// prefix that is no setting causes ErrUnknownSetting. Prefer [Join].
 func OpenEnv(overrides ...Configuration) (*Node, error) {
 	return openWith(overrides, readEnv(os.Environ()))
 }

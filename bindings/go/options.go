@@ -93,8 +93,8 @@ type Options struct {
 	// How often a node that has joined resolves and contacts its seeds again, which merges a split
 	// cluster. Default: 30s. Allowed: 100ms..24h.
 	SeedInterval time.Duration `gossip:"seed_interval"`
-	// Maximum time a leaving node waits for acknowledgements, and to flush its shared values,
-	// journals and bans to a member that stays. Default: 1s. Allowed: 0ms..10m.
+	// Time limit for each step of leaving: handlers finish their backlog, writes and messages are
+	// flushed, and the members acknowledge the departure. Default: 1s. Allowed: 0ms..10m.
 	LeaveTimeout *time.Duration `gossip:"leave_timeout"`
 	// Number of members that must acknowledge this node's departure. Default: 3. Allowed: 0..100.
 	LeaveAcks *int `gossip:"leave_acks"`

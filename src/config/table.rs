@@ -171,7 +171,8 @@ settings! {
         /// with the other seeds when they respond. With a lower value the first member is ready
         /// sooner, but so is a member that is only cut off from its cluster. With 0, a single node
         /// or a group on one host waits for silent seeds indefinitely. A group on several hosts
-        /// still bootstraps after 10 s.
+        /// still bootstraps after 10 s. With defaults=1, setting any value, even 10s, also turns
+        /// on the strict bootstrap of defaults=2.
         58 bootstrap_timeout: Duration = "10s", Time in "0ms..24h", Fixed;
 
         /// Alternative cluster name, used to rename a running cluster. The node accepts packets
@@ -193,13 +194,12 @@ settings! {
         /// small partition contacts its seeds more often.
         31 seed_interval: Duration = "30s", Time in "100ms..24h", Live;
 
-        /// Maximum time a leaving node waits for acknowledgements, and to flush its shared values,
-        /// journals and bans to a member that stays. Raise it for large values on slow links. With
-        /// 0, the node announces its departure once and does not wait; members that miss the
-        /// announcement see it as dead, and its last writes may be lost. A node also waits this
-        /// long for its leader jobs, for its handlers to finish their backlog, and for a receiver
-        /// of its messages that makes no progress. While receivers make progress, it waits up to
-        /// 30 times as long.
+        /// Time limit for each step of leaving: handlers finish their backlog, writes and messages
+        /// are flushed, and the members acknowledge the departure. Raise it for large values on
+        /// slow links. Receivers of messages that make progress get up to 30 times as long. With 0,
+        /// the node announces its departure once and does not wait, so its last writes may be lost
+        /// and members may see it as dead. If set, or with defaults=1, it also limits how long
+        /// leader jobs take to stop.
         32 leave_timeout: Duration = "1s" (local "1s", wan "3s"), Time in "0ms..10m", Live;
 
         /// Number of members that must acknowledge this node's departure. In a small cluster, half

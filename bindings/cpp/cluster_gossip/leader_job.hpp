@@ -98,7 +98,8 @@ public:
     ///
     /// Once the work has returned, the node releases the lease and campaigns again, also after a
     /// ban is lifted. An exception of the work is logged. It also ends the call, unless the job
-    /// is retried (see job_options) or the term was already lost.
+    /// is retried (see job_options) or the term was already lost. For periodic work, prefer
+    /// try_schedule.
     result<void> try_run_as_leader(std::string_view name, job_options how,
                                    const leader_work &work) {
         const auto job = watch_job(name, how, 0);

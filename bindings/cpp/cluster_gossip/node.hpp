@@ -60,7 +60,7 @@ public:
         return opened;
     }
     /// Opens a node: binds its sockets and starts to join the cluster, without waiting for a peer.
-    /// Use try_wait_synced or event_kind::node_state to see when it has joined.
+    /// Use try_wait_synced or event_kind::node_state to see when it has joined. Prefer try_join.
     static result<node> try_open(std::initializer_list<name_and_value> settings) {
         auto c = config::try_create();
         if (!c) return c.error();

@@ -152,8 +152,8 @@ public:
     result<void> try_seed_interval(std::chrono::milliseconds value) {
         return put("seed_interval", setting_text(value));
     }
-    /// Maximum time a leaving node waits for acknowledgements, and to flush its shared values,
-    /// journals and bans to a member that stays. Default: 1s. Allowed: 0ms..10m.
+    /// Time limit for each step of leaving: handlers finish their backlog, writes and messages are
+    /// flushed, and the members acknowledge the departure. Default: 1s. Allowed: 0ms..10m.
     result<void> try_leave_timeout(std::chrono::milliseconds value) {
         return put("leave_timeout", setting_text(value));
     }

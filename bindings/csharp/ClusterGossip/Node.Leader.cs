@@ -18,6 +18,7 @@ namespace ClusterGossip
         private readonly CancellationTokenSource resigning = new CancellationTokenSource();
 
         /// <summary>Stands as a candidate, and waits until this node leads.</summary>
+        /// <remarks>To lead repeatedly, prefer <see cref="RunAsLeaderAsync"/>.</remarks>
         /// <param name="name">The name of the job: 1 to 242 bytes of UTF-8.</param>
         /// <param name="quorum">
         /// Number of candidates that must grant the lease, this one included. There are never two

@@ -12,7 +12,8 @@ namespace ClusterGossip
         /// <remarks>
         /// Once the work has completed, the node releases the lease and campaigns again, also after
         /// a ban is lifted. An exception of the work is logged. It also ends the call, unless
-        /// <see cref="LeaderJobOptions.Retry"/> is on or the term was already lost.
+        /// <see cref="LeaderJobOptions.Retry"/> is on or the term was already lost. For periodic
+        /// work, prefer <c>Schedule</c>.
         /// </remarks>
         /// <param name="name">The name of the election: 1 to 242 bytes of UTF-8.</param>
         /// <param name="work">Runs on the thread pool, and must observe its token.</param>

@@ -43,7 +43,8 @@ namespace ClusterGossip
 
         /// <summary>
         /// Opens a node: binds its sockets and starts to join the cluster. Does not wait for other
-        /// members; use <see cref="WaitSynced"/> for that.
+        /// members; use <see cref="WaitSynced"/> for that. Prefer <see cref="JoinAsync"/>, which
+        /// also selects better defaults.
         /// </summary>
         /// <param name="settings">
         /// The settings. Null values leave the default. Later changes do not affect the node.
@@ -127,7 +128,7 @@ namespace ClusterGossip
 
         /// <summary>
         /// Opens a node with the settings of the variables <c>CLUSTER_GOSSIP_*</c>. To add others,
-        /// use <see cref="NodeSettings.ReadEnvironment"/>.
+        /// use <see cref="NodeSettings.ReadEnvironment"/>. Prefer <see cref="JoinAsync"/>.
         /// </summary>
         /// <returns>The node.</returns>
         /// <exception cref="GossipException">

@@ -317,8 +317,8 @@ namespace ClusterGossip
         }
 
         /// <summary>
-        /// Maximum time a leaving node waits for acknowledgements, and to flush its shared values,
-        /// journals and bans to a member that stays. Default: 1s. Allowed: 0ms..10m.
+        /// Time limit for each step of leaving: handlers finish their backlog, writes and messages
+        /// are flushed, and the members acknowledge the departure. Default: 1s. Allowed: 0ms..10m.
         /// </summary>
         public TimeSpan? LeaveTimeout
         {

@@ -9,7 +9,7 @@ import { type WaitOptions } from "./wait";
 /** One member of a cluster. It stays open until `close` or process exit. */
 export declare class Node extends AttachedNode {
     private closing?;
-    /** Binds the sockets, and joins the cluster in the background. */
+    /** Binds the sockets, and joins the cluster in the background. Prefer `join`. */
     constructor(settings?: Settings, sources?: Sources);
     /** Gives a worker thread access to a node of the main thread. */
     static attach(handle: number): AttachedNode;
@@ -33,11 +33,17 @@ export declare class Node extends AttachedNode {
      * Each slot runs at least once. A failed run is retried, and missed slots become one run.
      */
     schedule(name: string, when: string | number, work: (run: Run) => unknown, options?: ScheduleOptions): ScheduledJob;
-    /** Runs `work` whenever this node leads. Resolves once the signal aborts or the node leaves. */
+    /**
+     * Runs `work` whenever this node leads. Resolves once the signal aborts or the node leaves. For
+     * periodic work, prefer `schedule`.
+     */
     runAsLeader(name: string, options: LeaderOptions, work: Work): Promise<void>;
     /** Runs `work` once, unless another member leads. Resolves to whether it ran. */
     runIfElected(name: string, options: LeaderOptions, work: Work): Promise<boolean>;
-    /** Waits until this node leads, runs `work` once, resigns, and returns the work's result. */
+    /**
+     * Waits until this node leads, runs `work` once, resigns, and returns the work's result. To lead
+     * repeatedly, prefer `runAsLeader`.
+     */
     leading<T>(name: string, options: LeaderOptions, work: Work<T>): Promise<T>;
     /**
      * Withdraws endpoints, stops jobs, and leaves. Resolves to whether the cluster has confirmed the

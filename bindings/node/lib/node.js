@@ -78,7 +78,7 @@ function startCountdown(node, timeout) {
 /** One member of a cluster. It stays open until `close` or process exit. */
 class Node extends cluster_1.AttachedNode {
     closing;
-    /** Binds the sockets, and joins the cluster in the background. */
+    /** Binds the sockets, and joins the cluster in the background. Prefer `join`. */
     constructor(settings = {}, sources = {}) {
         // worker.terminate() runs no hook, so a worker's node would stay a member and keep leading.
         const advice = "open nodes on the main thread, and call Node.attach(node.handle) in workers";
@@ -121,7 +121,10 @@ class Node extends cluster_1.AttachedNode {
     schedule(name, when, work, options = {}) {
         return new schedules_1.ScheduledJob(this.handle, name, when, work, options);
     }
-    /** Runs `work` whenever this node leads. Resolves once the signal aborts or the node leaves. */
+    /**
+     * Runs `work` whenever this node leads. Resolves once the signal aborts or the node leaves. For
+     * periodic work, prefer `schedule`.
+     */
     async runAsLeader(name, options, work) {
         await (0, leader_1.campaign)(this.handle, name, "repeat", options, work);
     }
@@ -132,7 +135,10 @@ class Node extends cluster_1.AttachedNode {
             options.signal?.throwIfAborted();
         return ran !== undefined;
     }
-    /** Waits until this node leads, runs `work` once, resigns, and returns the work's result. */
+    /**
+     * Waits until this node leads, runs `work` once, resigns, and returns the work's result. To lead
+     * repeatedly, prefer `runAsLeader`.
+     */
     async leading(name, options, work) {
         const ran = await (0, leader_1.campaign)(this.handle, name, "wait", options, work);
         if (ran)

@@ -44,7 +44,7 @@ function startCountdown(node: number, timeout: number): (() => number) | undefin
 export class Node extends AttachedNode {
   private closing?: Promise<void>;
 
-  /** Binds the sockets, and joins the cluster in the background. */
+  /** Binds the sockets, and joins the cluster in the background. Prefer `join`. */
   constructor(settings: Settings = {}, sources: Sources = {}) {
     // worker.terminate() runs no hook, so a worker's node would stay a member and keep leading.
     const advice = "open nodes on the main thread, and call Node.attach(node.handle) in workers";
@@ -98,7 +98,10 @@ export class Node extends AttachedNode {
     return new ScheduledJob(this.handle, name, when, work, options);
   }
 
-  /** Runs `work` whenever this node leads. Resolves once the signal aborts or the node leaves. */
+  /**
+   * Runs `work` whenever this node leads. Resolves once the signal aborts or the node leaves. For
+   * periodic work, prefer `schedule`.
+   */
   async runAsLeader(name: string, options: LeaderOptions, work: Work): Promise<void> {
     await campaign(this.handle, name, "repeat", options, work);
   }
@@ -110,7 +113,10 @@ export class Node extends AttachedNode {
     return ran !== undefined;
   }
 
-  /** Waits until this node leads, runs `work` once, resigns, and returns the work's result. */
+  /**
+   * Waits until this node leads, runs `work` once, resigns, and returns the work's result. To lead
+   * repeatedly, prefer `runAsLeader`.
+   */
   async leading<T>(name: string, options: LeaderOptions, work: Work<T>): Promise<T> {
     const ran = await campaign(this.handle, name, "wait", options, work);
     if (ran) return ran.value;

@@ -30,7 +30,7 @@ pub struct LeaderJob {
 /// Leader jobs.
 impl Node {
     /// Runs `work` whenever this node leads the election `name`, until the node leaves or is
-    /// closed.
+    /// closed. For periodic work, prefer [`Node::schedule`].
     ///
     /// `work` must return promptly when [`Lead::wait_end`] reports the end of its term. Once it has
     /// returned, the node releases the lease and campaigns again, also after a ban is lifted.

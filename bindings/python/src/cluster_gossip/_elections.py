@@ -34,6 +34,7 @@ class Elections(State):
         term was already lost. ``retry`` is on by default with ``defaults=2``, as after ``join``.
 
         With ``watchdog``, the term ends if ``lead.report_progress()`` is not called for that long.
+        For periodic work, prefer :meth:`schedule`.
         """
         self.leader_job(name, quorum=quorum, lease=lease, watchdog=watchdog, retry=retry).run(work)
 

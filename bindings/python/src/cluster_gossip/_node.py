@@ -67,7 +67,7 @@ class Node(Members, Messaging, Services, Schedules):
     ``"300ms"``.
 
     Opening binds the sockets and starts to join the cluster, but does not wait for other members.
-    Use :meth:`wait_synced` to wait.
+    Use :meth:`wait_synced` to wait. Prefer :func:`join`, which also selects better defaults.
 
     Any thread may call any method at any time, also inside callbacks. Times are in seconds. Calls
     on a closed node raise :class:`ClosedError`. In a forked child, calls on a node of the parent
@@ -134,7 +134,7 @@ class Node(Members, Messaging, Services, Schedules):
     def from_env(cls, **settings: Unpack[Settings]) -> Node:
         """Opens a node with settings from the environment: ``CLUSTER_GOSSIP_SEEDS`` is ``seeds``.
 
-        The arguments override the variables. An error names the variable.
+        The arguments override the variables. An error names the variable. Prefer :func:`join`.
         """
         node = cls.__new__(cls)
         node._open(encode(settings), env=True)

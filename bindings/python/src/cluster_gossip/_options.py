@@ -96,8 +96,8 @@ class Settings(TypedDict, total=False):
     #: How often a node that has joined resolves and contacts its seeds again, which merges a split
     #: cluster. Default: 30s. Allowed: 100ms..24h.
     seed_interval: Optional[Union[timedelta, float, str]]
-    #: Maximum time a leaving node waits for acknowledgements, and to flush its shared values,
-    #: journals and bans to a member that stays. Default: 1s. Allowed: 0ms..10m.
+    #: Time limit for each step of leaving: handlers finish their backlog, writes and messages are
+    #: flushed, and the members acknowledge the departure. Default: 1s. Allowed: 0ms..10m.
     leave_timeout: Optional[Union[timedelta, float, str]]
     #: Number of members that must acknowledge this node's departure. Default: 3. Allowed: 0..100.
     leave_acks: Optional[int]

@@ -86,7 +86,8 @@ impl fmt::Debug for Node {
 /// Opening.
 impl Node {
     /// Opens a node: binds its sockets and starts its threads. Does not wait for peers, and for a
-    /// look-up only if the setting `bind` has a host name.
+    /// look-up only if the setting `bind` has a host name. Prefer [`Node::join`], which also
+    /// selects better defaults.
     ///
     /// # Errors
     /// `BadSetting` (a value out of range, or settings that contradict each other), `Bind`,
