@@ -26,6 +26,7 @@ export declare class Backplane {
     private inbox?;
     private listening?;
     private hasDropped;
+    private hasChangedRooms;
     constructor(options: AdapterOptions);
     attach(namespace: string, receiver: Receiver): void;
     /** After the last namespace, waits for `requests` and for the delivery of all messages. */

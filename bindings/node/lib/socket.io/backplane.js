@@ -17,6 +17,7 @@ const replies_1 = require("./replies");
 const requests_1 = require("./requests");
 // Asynchronous disconnect handlers can emit for this long after io.close().
 const LINGER_MS = 2_000;
+const ROOM_CHANGES = ["join", "leave", "disconnect"];
 class Backplane {
     writeOnly;
     waitForUnreachable;
@@ -35,6 +36,7 @@ class Backplane {
     inbox;
     listening;
     hasDropped = false;
+    hasChangedRooms = false;
     constructor(options) {
         const { node, topic, writeOnly, ordered, parser, logger, onGap, ...rest } = options;
         const { requestsTimeout, waitForUnreachable, ...settings } = rest;
@@ -89,9 +91,12 @@ class Backplane {
     async waitSent(timeout) {
         await this.outbox.drained;
         const isComplete = !this.hasDropped;
-        this.hasDropped = false;
+        const mayLoseChange = this.hasChangedRooms && this.writeOnly;
+        this.hasDropped = this.hasChangedRooms = false;
         try {
-            await (0, wait_1.waitFor)(this.node.handle, constants_1.WAIT_RECEIVED, 0, { timeout });
+            // A job's exit would lose a room change, so it waits for unreachable servers to return.
+            const mayWait = mayLoseChange && (0, config_1.hasJoinDefaults)(this.node.handle);
+            await (0, wait_1.waitFor)(this.node.handle, constants_1.WAIT_RECEIVED, Number(mayWait), { timeout });
             return isComplete;
         }
         catch (error) {
@@ -128,6 +133,7 @@ class Backplane {
     /** Sends to all other servers, or to one. Failures are logged, because `emit` has no result. */
     send(namespace, command, to) {
         const data = this.parser.encode([namespace, ...command]);
+        this.hasChangedRooms ||= ROOM_CHANGES.includes(command[0]);
         this.outbox.add(data.length, () => {
             // Waiting for warnings would keep a script alive.
             if (this.writeOnly)

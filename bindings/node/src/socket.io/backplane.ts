@@ -27,6 +27,8 @@ interface Receiver {
 // Asynchronous disconnect handlers can emit for this long after io.close().
 const LINGER_MS = 2_000;
 
+const ROOM_CHANGES: readonly string[] = ["join", "leave", "disconnect"];
+
 export class Backplane {
   readonly writeOnly: boolean;
   readonly waitForUnreachable: boolean;
@@ -45,6 +47,7 @@ export class Backplane {
   private inbox?: Inbox;
   private listening?: Promise<boolean>;
   private hasDropped = false;
+  private hasChangedRooms = false;
 
   constructor(options: AdapterOptions) {
     const { node, topic, writeOnly, ordered, parser, logger, onGap, ...rest } = options;
@@ -96,9 +99,12 @@ export class Backplane {
   async waitSent(timeout: number): Promise<boolean> {
     await this.outbox.drained;
     const isComplete = !this.hasDropped;
-    this.hasDropped = false;
+    const mayLoseChange = this.hasChangedRooms && this.writeOnly;
+    this.hasDropped = this.hasChangedRooms = false;
     try {
-      await waitFor(this.node.handle, WAIT_RECEIVED, 0, { timeout });
+      // A job's exit would lose a room change, so it waits for unreachable servers to return.
+      const mayWait = mayLoseChange && hasJoinDefaults(this.node.handle);
+      await waitFor(this.node.handle, WAIT_RECEIVED, Number(mayWait), { timeout });
       return isComplete;
     } catch (error) {
       if (!(error instanceof GossipError)) throw error;
@@ -143,6 +149,7 @@ export class Backplane {
   /** Sends to all other servers, or to one. Failures are logged, because `emit` has no result. */
   send(namespace: string, command: Command, to?: string): void {
     const data = this.parser.encode([namespace, ...command]);
+    this.hasChangedRooms ||= ROOM_CHANGES.includes(command[0]);
     this.outbox.add(
       data.length,
       () => {
