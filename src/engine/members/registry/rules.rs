@@ -135,6 +135,28 @@ mod tests {
         assert!(!permit(outage).may_recover(LEASE));
     }
 
+    /// The model checker proves safety for level 1 with current answers, and relies on this.
+    #[test]
+    fn neither_level_2_nor_an_outdated_answer_allows_more() {
+        use Standing::{Listed, NeverListed, Omitted, Unknown, Unlisted};
+        let rights = |it: Permit| {
+            let is_normal = it.role == Role::Normal;
+            [is_normal, !it.is_fenced(), it.has_reached_all(LEASE), it.may_recover(LEASE)]
+        };
+        for standing in [NeverListed, Listed, Omitted, Unlisted, Unknown] {
+            for case in 0..32 {
+                let [is_strict, is_current, is_polling, has_silence, is_accounted] =
+                    [1, 2, 4, 8, 16].map(|bit| case & bit != 0);
+                let checked = Situation { standing, has_silence, is_strict: false, ..HEALTHY };
+                let accounted_for = is_accounted.then_some(LEASE);
+                let other =
+                    Situation { is_strict, is_current, is_polling, accounted_for, ..checked };
+                let mut pairs = rights(permit(other)).into_iter().zip(rights(permit(checked)));
+                assert!(pairs.all(|(right, limit)| limit || !right), "{other:?}");
+            }
+        }
+    }
+
     #[test]
     fn level_2_starts_an_election_only_if_the_node_is_listed() {
         let outsider = Situation { standing: Standing::NeverListed, ..HEALTHY };
