@@ -11,17 +11,24 @@ namespace ClusterGossip.ProtoActor.Provider
     {
         private readonly Cluster cluster;
         private readonly TopologyGate gate;
+        private readonly AddressCheck? addressCheck;
         private Dictionary<string, Member> passed = new Dictionary<string, Member>();
         private ulong version;
 
-        internal ActorMembers(Cluster cluster, TopologyGate gate) =>
-            (this.cluster, this.gate) = (cluster, gate);
+        internal ActorMembers(Cluster cluster, TopologyGate gate, AddressCheck? addressCheck) =>
+            (this.cluster, this.gate, this.addressCheck) = (cluster, gate, addressCheck);
 
         /// <summary>Waits for the next roster, and passes it on.</summary>
         internal async Task UpdateAsync(Node node, CancellationToken cancellationToken)
         {
             Roster roster = await node.NextRosterAsync(version, null, cancellationToken)
                 .ConfigureAwait(false);
+            if (addressCheck != null)
+            {
+                await addressCheck
+                    .RunAsync(roster.Entries.Select(Announced).OfType<Member>(), cancellationToken)
+                    .ConfigureAwait(false);
+            }
             Member[] members = MembersOf(roster);
             Member[] kept = members.Where(member => passed.ContainsKey(member.Id)).ToArray();
             if (kept.Length < passed.Count)

@@ -1,9 +1,11 @@
 using System;
 using System.Collections.Generic;
+using System.Globalization;
 using System.Linq;
 using System.Threading;
 using System.Threading.Tasks;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
 using Proto.Cluster;
 using Proto.Diagnostics;
 using Proto.Remote;
@@ -34,6 +36,7 @@ namespace ClusterGossip.ProtoActor.Provider
             new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         private volatile Cluster? startedCluster;
         private TimeSpan stopTimeout = FallbackStopTimeout;
+        private bool isLevel2;
         private volatile bool stopped;
         private volatile bool stopsCluster;
         private volatile Exception? stopReason;
@@ -43,7 +46,8 @@ namespace ClusterGossip.ProtoActor.Provider
         /// Settings of the node; they are copied. <c>Bind</c> and <c>Seeds</c> are addresses of
         /// nodes, not those of Proto.Remote. The provider sets <c>Id</c>, <c>Observer</c> and
         /// <c>RosterKey</c>. <c>Cluster</c> and <c>Log</c> default to the cluster name and the log
-        /// of Proto.Actor.
+        /// of Proto.Actor. With <c>Defaults = 2</c>, <c>Weight</c> defaults to 0, the member
+        /// publishes its actor counts, and it does not start at the address of a running member.
         /// </param>
         public GossipProvider(NodeSettings settings)
         {
@@ -89,6 +93,7 @@ namespace ClusterGossip.ProtoActor.Provider
         /// <returns>A task that ends when the member list is set.</returns>
         /// <exception cref="GossipException">
         /// The node cannot open, or is not admitted within the setting <c>roster_join_timeout</c>.
+        /// At level 2 of <c>defaults</c>, also if a running member has its Proto.Remote address.
         /// </exception>
         public Task StartMemberAsync(Cluster cluster) => StartAsync(cluster, false);
 
@@ -159,6 +164,10 @@ namespace ClusterGossip.ProtoActor.Provider
             try
             {
                 ActorMembers list = await JoinAsync(node, cluster, isClient).ConfigureAwait(false);
+                if (isLevel2 && !isClient)
+                {
+                    _ = ActorCounts.PublishAsync(node, cluster);
+                }
                 _ = Task.Run(() => FollowAsync(node, cluster, list))
                     .ContinueWith(_ => completion.TrySetResult(), TaskScheduler.Default);
             }
@@ -183,7 +192,14 @@ namespace ClusterGossip.ProtoActor.Provider
             stopReason = null;
             try
             {
-                return new Node(settings);
+                var all = new NodeSettings(settings);
+                isLevel2 = int.Parse(all.Resolve("defaults"), CultureInfo.InvariantCulture) >= 2;
+                if (isLevel2)
+                {
+                    // Nothing would serve the keys that this node owns.
+                    all.SetDefault("weight", 0);
+                }
+                return new Node(all);
             }
             catch (Exception error)
             {
@@ -206,14 +222,17 @@ namespace ClusterGossip.ProtoActor.Provider
             };
             cluster.System.EventStream.Subscribe<MemberBlocked>(onBlocked);
             var gate = new TopologyGate(cluster, text => Log(LogLevel.Warning, text, null));
-            var list = new ActorMembers(cluster, gate);
             using var start = CancellationTokenSource.CreateLinkedTokenSource(
                 StartCancellation, cluster.System.Shutdown);
             start.Token.ThrowIfCancellationRequested();
+            AddressCheck? check = null;
             if (!isClient)
             {
-                node.SetJson(MemberKey, Announcement(cluster.MemberList.Self));
+                Member self = cluster.MemberList.Self;
+                ulong announcement = node.SetJson(MemberKey, Announcement(self));
+                check = new AddressCheck(node, self, announcement, failsStart: isLevel2);
             }
+            var list = new ActorMembers(cluster, gate, check);
             await list.UpdateAsync(node, start.Token).ConfigureAwait(false);
             if (IsBlocked(cluster))
             {
@@ -321,7 +340,14 @@ namespace ClusterGossip.ProtoActor.Provider
             Log(level, change.Text, null);
         }
 
-        private static void Log(LogLevel level, string text, Exception? error) =>
-            Proto.Log.CreateLogger("ClusterGossip").Log(level, default, text, error, (t, _) => t);
+        internal static void Log(LogLevel level, string text, Exception? error)
+        {
+            ILogger logger = Proto.Log.CreateLogger("ClusterGossip");
+            if (logger is NullLogger && level >= LogLevel.Warning)
+            {
+                Console.Error.WriteLine("Cluster Gossip: " + text);
+            }
+            logger.Log(level, default, text, error, (t, _) => t);
+        }
     }
 }

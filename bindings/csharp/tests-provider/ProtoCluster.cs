@@ -127,6 +127,24 @@ namespace Proto.Diagnostics
     }
 }
 
+namespace Proto.Cluster.Gossip
+{
+    public static class GossipKeys
+    {
+        public const string Heartbeat = "cluster:heartbeat";
+    }
+
+    public sealed class Gossiper
+    {
+        /// <summary>Returns the heartbeats by member ID. It may throw, like a timeout.</summary>
+        internal Func<Dictionary<string, MemberHeartbeat>> Heartbeats { get; set; } = () => new();
+
+        public Task<ImmutableDictionary<string, T>> GetState<T>(string key) => Task.Run(() =>
+            Heartbeats().Where(_ => key == GossipKeys.Heartbeat)
+                .ToImmutableDictionary(each => each.Key, each => (T)(object)each.Value));
+    }
+}
+
 namespace Proto.Cluster
 {
     public interface IClusterProvider : Diagnostics.IDiagnosticsProvider
@@ -157,6 +175,8 @@ namespace Proto.Cluster
 
         public MemberList MemberList { get; }
 
+        public Gossip.Gossiper Gossip { get; } = new();
+
         public Task ShutdownCompleted => completed.Task;
 
         internal IClusterProvider Provider { get; set; }
@@ -178,6 +198,10 @@ namespace Proto.Cluster
     {
         public string ClusterName { get; internal set; } = "";
     }
+
+    public sealed record ActorStatistics(IDictionary<string, long> ActorCount);
+
+    public sealed record MemberHeartbeat(ActorStatistics ActorStatistics);
 
     public sealed class RepeatedField : List<string>
     {
