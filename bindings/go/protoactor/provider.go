@@ -20,6 +20,8 @@ const (
 	memberKey = "protoactor:member"
 	// Interval between checks whether the actor system has stopped, for which it has no event.
 	stopInterval = 200 * time.Millisecond
+	// Interval between reads of the actor counts. The node sends only counts that have changed.
+	countInterval = time.Second
 )
 
 var errSystemStopped = errors.New("protoactor: the actor system has stopped")
@@ -49,7 +51,8 @@ var _ cluster.ClusterProvider = (*Provider)(nil)
 // Bind and Seeds are addresses of nodes, not those of Proto.Actor's remote.
 //
 // The provider sets ID, Observer and RosterKey. Cluster defaults to the name of the Proto.Actor
-// cluster.
+// cluster. With Defaults: 2, Weight defaults to 0, the member publishes its actor counts, and it
+// does not start at the address of a running member.
 func NewProvider(options clustergossip.Options) *Provider {
 	p := &Provider{}
 	p.options.Store(&options)
@@ -74,6 +77,7 @@ func (p *Provider) Node() *clustergossip.Node {
 // StartMember joins the cluster. It waits until the other members admit this one, so that a
 // newcomer does not activate their actors. It fails like [clustergossip.Open], and with
 // [clustergossip.ErrExcluded] if it is not admitted within the setting roster_join_timeout.
+// At level 2, it fails with [clustergossip.ErrBadSetting] if a running member has its address.
 func (p *Provider) StartMember(c *cluster.Cluster) error {
 	return p.start(c, false)
 }
@@ -127,6 +131,10 @@ func (p *Provider) start(c *cluster.Cluster, isClient bool) error {
 	if p.Node() != nil || p.stopped.Load() {
 		return errors.New("protoactor: a provider can be started only once")
 	}
+	if p.hasLevel2() && options.Weight == nil {
+		// Nothing would serve the keys that this node owns.
+		options.Weight = new(int)
+	}
 	node, err := clustergossip.Open(options)
 	if err != nil {
 		return err
@@ -142,7 +150,35 @@ func (p *Provider) start(c *cluster.Cluster, isClient bool) error {
 	}
 	p.actors.Store(newActors(c, node))
 	go p.follow(list)
+	if p.hasLevel2() && !isClient {
+		go p.publishCounts(c)
+	}
 	return nil
+}
+
+func (p *Provider) hasLevel2() bool {
+	options := p.options.Load()
+	return options != nil && options.Defaults >= 2
+}
+
+// publishCounts copies the actor counts to the node, for other processes to read, until it ends.
+func (p *Provider) publishCounts(c *cluster.Cluster) {
+	ticker := time.NewTicker(countInterval)
+	defer ticker.Stop()
+	for hasWarned := false; ; {
+		select {
+		case <-p.Done():
+			return
+		case <-ticker.C:
+		}
+		for _, kind := range c.GetClusterKinds() {
+			err := p.Node().SetStatistic(kind, int64(c.GetClusterKind(kind).Count()))
+			if err != nil && !hasWarned && !p.stopped.Load() {
+				c.Logger().Warn("Cannot publish the actor counts", "error", err)
+				hasWarned = true
+			}
+		}
+	}
 }
 
 func (p *Provider) join(list *memberList, isClient bool) error {
@@ -151,24 +187,26 @@ func (p *Provider) join(list *memberList, isClient bool) error {
 		return err
 	}
 	if !isClient {
-		if err := announce(node, list.cluster); err != nil {
+		seq, err := announce(node, list.cluster)
+		if err != nil {
 			return fmt.Errorf("protoactor: cannot announce the member: %w", err)
 		}
+		list.addresses = &addressCheck{
+			node: node, cluster: list.cluster, announcement: seq, failsStart: p.hasLevel2()}
 	}
 	return p.update(cmp.Or(p.startContext, context.Background()), list)
 }
 
-func announce(node *clustergossip.Node, c *cluster.Cluster) error {
+func announce(node *clustergossip.Node, c *cluster.Cluster) (seq uint64, err error) {
 	host, port, err := c.ActorSystem.GetHostPort()
 	if err != nil {
-		return err
+		return 0, err
 	}
 	value, err := clustergossip.JSONOf(announcement{host, int32(port), c.GetClusterKinds()})
 	if err != nil {
-		return err
+		return 0, err
 	}
-	_, err = node.Set(memberKey, value)
-	return err
+	return node.Set(memberKey, value)
 }
 
 // follow updates the member list until the provider, the node or the actor system ends.
@@ -208,12 +246,16 @@ func (p *Provider) update(parent context.Context, list *memberList) error {
 		ctx, cancel := context.WithTimeout(parent, stopInterval)
 		roster, err := p.Node().NextRoster(ctx, list.version)
 		cancel()
+		if errors.Is(err, context.DeadlineExceeded) {
+			continue
+		}
+		if err == nil && list.addresses != nil {
+			err = list.addresses.run(parent, roster)
+		}
 		if err == nil {
 			list.update(roster)
 		}
-		if !errors.Is(err, context.DeadlineExceeded) {
-			return err
-		}
+		return err
 	}
 	return errSystemStopped
 }

@@ -27,6 +27,8 @@ type memberList struct {
 	version   uint64
 	passed    cluster.Members
 	removedAt time.Time
+	// Nil for a client, which advertises no address.
+	addresses *addressCheck
 }
 
 func (l *memberList) update(roster clustergossip.Roster) {

@@ -23,18 +23,24 @@ import (
 type system struct {
 	*cluster.Cluster
 	provider *Provider
+	log      errorLog
 	// The last event, because Proto.Actor reads its member list without a lock.
 	topology atomic.Pointer[cluster.ClusterTopology]
 }
 
 func newSystem(t *testing.T, seed *system, kinds ...string) *system {
-	options := clustergossip.Options{Bind: "127.0.0.1:0"}
+	return newSystemWith(t, seed, clustergossip.Options{}, kinds...)
+}
+
+func newSystemWith(t *testing.T, seed *system, options clustergossip.Options,
+	kinds ...string) *system {
+	options.Bind = "127.0.0.1:0"
 	if seed != nil {
 		options.Seeds = []string{seed.provider.Node().Address()}
 	}
 	s := &system{provider: NewProvider(options)}
 	actors := actor.NewActorSystem(actor.WithLoggerFactory(func(*actor.ActorSystem) *slog.Logger {
-		return slog.New(slog.DiscardHandler)
+		return slog.New(slog.NewTextHandler(&s.log, &slog.HandlerOptions{Level: slog.LevelError}))
 	}))
 	config := cluster.Configure(t.Name(), s.provider, disthash.New(),
 		remote.Configure("127.0.0.1", 0))
