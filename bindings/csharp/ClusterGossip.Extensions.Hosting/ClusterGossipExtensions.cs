@@ -130,7 +130,7 @@ namespace Microsoft.Extensions.DependencyInjection
         /// Adds the shared values under a prefix as a configuration source, which overrides the
         /// sources added so far. It loads when the node starts, and reloads at every change.
         /// It publishes invalid values too, so prefer
-        /// <see cref="AddClusterGossipValidatedConfiguration"/>.
+        /// <see cref="AddClusterGossipValidatedConfiguration(IHostApplicationBuilder, string)"/>.
         /// </summary>
         /// <param name="builder">The application's builder.</param>
         /// <param name="prefix">
@@ -148,6 +148,21 @@ namespace Microsoft.Extensions.DependencyInjection
             AddSource(builder, new SharedConfiguration(prefix, null), name);
             return builder;
         }
+
+        /// <summary>
+        /// Adds the shared values under a prefix as a configuration source that checks each change
+        /// against all options types that use <c>ValidateOnStart</c>. It overrides the sources
+        /// added so far.
+        /// </summary>
+        /// <remarks>All else is as for the overload that takes a list of checks.</remarks>
+        /// <param name="builder">The application's builder.</param>
+        /// <param name="prefix">Selects the values, and is removed from their keys.</param>
+        /// <returns>The builder.</returns>
+        /// <exception cref="InvalidOperationException">The node has not been added.</exception>
+        public static IHostApplicationBuilder AddClusterGossipValidatedConfiguration(
+            this IHostApplicationBuilder builder, string prefix) =>
+            builder.AddClusterGossipValidatedConfiguration(
+                prefix, shared => shared.ValidateStartupOptions());
 
         /// <summary>
         /// Adds the shared values under a prefix as a configuration source that validates each

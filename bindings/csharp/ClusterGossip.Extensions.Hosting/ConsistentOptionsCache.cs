@@ -24,9 +24,16 @@ namespace ClusterGossip.Extensions.Hosting
                 () => services.GetServices<IOptionsChangeTokenSource<T>>().Any());
         }
 
-        public override T GetOrAdd(string? name, Func<T> createOptions) =>
-            OptionsCreation.Current != null && isReloadable.Value
+        public override T GetOrAdd(string? name, Func<T> createOptions)
+        {
+            if (StartupOptions.TryRecord(createOptions))
+            {
+                // The startup validator ignores the result.
+                return null!;
+            }
+            return OptionsCreation.Current != null && isReloadable.Value
                 ? createOptions()
                 : base.GetOrAdd(name, createOptions);
+        }
     }
 }

@@ -18,6 +18,7 @@ namespace ClusterGossip.Extensions.Hosting
         private readonly List<Func<IServiceProvider, IEnumerable<Action>>> checks =
             new List<Func<IServiceProvider, IEnumerable<Action>>>();
         private readonly List<ServiceDescriptor> factories = new List<ServiceDescriptor>();
+        private bool checksStartupOptions;
 
         /// <summary>Rejects values with which an options type does not bind or validate.</summary>
         /// <typeparam name="T">The options type.</typeparam>
@@ -49,6 +50,14 @@ namespace ClusterGossip.Extensions.Hosting
             return this;
         }
 
+        /// <summary>Checks every options type that uses <c>ValidateOnStart</c>.</summary>
+        internal void ValidateStartupOptions()
+        {
+            checks.Add(services =>
+                StartupOptions.List(services).Select(SharedConfiguration.WithShapeCheck));
+            checksStartupOptions = true;
+        }
+
         internal Action[] ChecksFor(IServiceProvider services) =>
             checks.SelectMany(each => each(services)).ToArray();
 
@@ -61,6 +70,12 @@ namespace ClusterGossip.Extensions.Hosting
             if (ImplementationOf(typeof(IOptionsFactory<>)) == typeof(OptionsFactory<>))
             {
                 services.TryAdd(factories);
+                if (checksStartupOptions)
+                {
+                    // The types are not known until the host starts.
+                    services.Replace(ServiceDescriptor.Transient(
+                        typeof(IOptionsFactory<>), typeof(ConsistentOptionsFactory<>)));
+                }
             }
             if (ImplementationOf(typeof(IOptionsMonitorCache<>)) == typeof(OptionsCache<>))
             {
