@@ -12,7 +12,7 @@ using Microsoft.Extensions.Options;
 namespace Microsoft.Extensions.DependencyInjection
 {
     /// <summary>Adds nodes of Cluster Gossip to a .NET host.</summary>
-    public static class ClusterGossipExtensions
+    public static partial class ClusterGossipExtensions
     {
         /// <summary>
         /// Adds a <see cref="Node"/> that opens when the host starts, and leaves its cluster when
@@ -104,7 +104,8 @@ namespace Microsoft.Extensions.DependencyInjection
         /// <summary>
         /// Adds two health checks: <c>cluster-gossip-live</c> fails if the node has failed, is
         /// banned or has left, and <c>cluster-gossip-ready</c> also until its view is complete,
-        /// and while the host stops. Both ask the service <see cref="INode"/>.
+        /// and while the host stops. Both ask the service <see cref="INode"/>. A second call adds
+        /// nothing.
         /// </summary>
         /// <param name="builder">The health checks.</param>
         /// <param name="name">Name of the node, if the program has several.</param>
@@ -117,11 +118,18 @@ namespace Microsoft.Extensions.DependencyInjection
             string suffix = name == null ? string.Empty : "-" + name;
             foreach (string tag in new[] { "live", "ready" })
             {
-                builder.Add(new HealthCheckRegistration(
+                var check = new HealthCheckRegistration(
                     "cluster-gossip-" + tag + suffix,
                     provider => new NodeHealthCheck(provider, key, tag == "ready"),
                     null,
-                    new[] { tag }));
+                    new[] { tag });
+                builder.Services.Configure<HealthCheckServiceOptions>(options =>
+                {
+                    if (!options.Registrations.Any(each => each.Name == check.Name))
+                    {
+                        options.Registrations.Add(check);
+                    }
+                });
             }
             return builder;
         }

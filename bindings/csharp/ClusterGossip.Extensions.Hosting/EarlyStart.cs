@@ -4,7 +4,6 @@ using System.Threading;
 using System.Threading.Tasks;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
-using Microsoft.Extensions.Options;
 
 namespace ClusterGossip.Extensions.Hosting
 {
@@ -16,12 +15,6 @@ namespace ClusterGossip.Extensions.Hosting
     [SuppressMessage("Performance", "CA1822", Justification = "Members of an interface.")]
     internal sealed class EarlyStart : IHostedService
     {
-        // By name, so that this package depends only on the hosting abstractions.
-        private const string HostOptions =
-            "Microsoft.Extensions.Hosting.HostOptions, Microsoft.Extensions.Hosting";
-        private const string HostOptionsService = "Microsoft.Extensions.Options.IOptions`1[["
-            + HostOptions + "]], Microsoft.Extensions.Options";
-
         public Task StartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
         public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
@@ -47,17 +40,9 @@ namespace ClusterGossip.Extensions.Hosting
 
         private static void Run(IServiceProvider services, string node)
         {
-            using var timeout = new CancellationTokenSource(StartupTimeout(services));
+            using var timeout = new CancellationTokenSource(HostTimeouts.Startup(services));
             NodeService service = services.GetRequiredKeyedService<NodeService>(node);
             service.StartEarly(timeout.Token);
         }
-
-        private static TimeSpan StartupTimeout(IServiceProvider services) =>
-            Type.GetType(HostOptionsService) is Type type
-            && services.GetService(type) is IOptions<object> options
-            && Type.GetType(HostOptions)?.GetProperty("StartupTimeout")?.GetValue(options.Value)
-                is TimeSpan timeout
-                ? timeout
-                : Timeout.InfiniteTimeSpan;
     }
 }

@@ -16,6 +16,10 @@ namespace ClusterGossip.Extensions.Hosting
         /// The host starts afterwards in any case. Zero does not wait. Unless it is set, the host
         /// waits 15 s longer than the node's <c>bootstrap_timeout</c>: 25 s by default.
         /// </summary>
+        /// <remarks>
+        /// If it is not set, <c>builder.AddClusterGossip(cluster)</c> behaves like
+        /// <see cref="Node.Join"/> instead: it waits for 15 s, and then the start fails.
+        /// </remarks>
         public TimeSpan SyncTimeout
         {
             get => SyncTimeoutFor(TimeSpan.FromSeconds(10));
@@ -24,9 +28,14 @@ namespace ClusterGossip.Extensions.Hosting
 
         /// <summary>
         /// Whether the node has the weight 0 until the application has started, so that no member
-        /// forwards requests to it before its server listens. Default: false.
+        /// forwards requests to it before its server listens. At level 2 of <c>defaults</c>, it is
+        /// on unless you set it to false. Otherwise the default is false.
         /// </summary>
-        public bool WarmUp { get; set; }
+        public bool WarmUp
+        {
+            get => ExplicitWarmUp ?? false;
+            set => ExplicitWarmUp = value;
+        }
 
         /// <summary>
         /// Whether the node forms a private single-node cluster on the loopback interface, for
@@ -52,6 +61,10 @@ namespace ClusterGossip.Extensions.Hosting
         /// move to other members, as long as those can own them. Default: true.
         /// </summary>
         public bool Drain { get; set; } = true;
+
+        internal bool? ExplicitWarmUp { get; private set; }
+
+        internal bool HasSyncTimeout => syncTimeout != null;
 
         internal TimeSpan SyncTimeoutFor(TimeSpan bootstrapTimeout) =>
             syncTimeout ?? bootstrapTimeout + BootstrapMargin;

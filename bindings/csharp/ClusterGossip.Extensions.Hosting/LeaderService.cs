@@ -14,6 +14,7 @@ namespace ClusterGossip.Extensions.Hosting
         private readonly Type serviceType;
         private readonly string election;
         private readonly LeaderJobOptions options;
+        private volatile bool isNodeJob;
 
         internal LeaderService(IServiceProvider services, string name, Type serviceType,
             string election, LeaderJobOptions options)
@@ -23,16 +24,46 @@ namespace ClusterGossip.Extensions.Hosting
             (this.election, this.options) = (election, options);
         }
 
-        protected override Task ExecuteAsync(CancellationToken stoppingToken)
+        private bool Retries => options.ExplicitRetry ?? node.IsLevel2;
+
+        private bool CallsLifecycleMethods => options.ExplicitCallLifecycleMethods ?? node.IsLevel2;
+
+        public override Task StopAsync(CancellationToken cancellationToken)
+        {
+            Task stop = base.StopAsync(cancellationToken);
+            // A service that ignores its token must leave time for the other services to stop.
+            return isNodeJob && node.IsLevel2
+                ? Task.WhenAny(stop, node.StopJobsAsync(cancellationToken))
+                : stop;
+        }
+
+        protected override async Task ExecuteAsync(CancellationToken stoppingToken)
         {
             ILeaderElection? elections = node.FindFor<ILeaderElection>(serviceType.Name);
-            if (!options.CallLifecycleMethods
+            if (!CallsLifecycleMethods
                 && typeof(IHostedLifecycleService).IsAssignableFrom(serviceType))
             {
                 node.Log.LifecycleSkipped(serviceType.Name);
             }
-            return elections?.RunAsLeaderAsync(election, RunTermAsync, options, stoppingToken)
-                ?? Task.CompletedTask;
+            if (elections == null)
+            {
+                return;
+            }
+            isNodeJob = elections is Node;
+            // StopAsync comes only after the web server has drained, which can take all the time.
+            CancellationToken signal = node.IsLevel2
+                ? services.GetService<IHostApplicationLifetime>()?.ApplicationStopping ?? default
+                : default;
+            using var stop = CancellationTokenSource.CreateLinkedTokenSource(stoppingToken, signal);
+            try
+            {
+                await elections.RunAsLeaderAsync(election, RunTermAsync, options, stop.Token)
+                    .ConfigureAwait(false);
+            }
+            catch (OperationCanceledException) when (signal.IsCancellationRequested)
+            {
+                // The host would take a cancellation before StopAsync for a failure.
+            }
         }
 
         /// <summary>As in the host, a step that fails does not skip the later steps.</summary>
@@ -65,7 +96,7 @@ namespace ClusterGossip.Extensions.Hosting
             {
                 await RunServiceAsync(lead, token).ConfigureAwait(false);
             }
-            catch (Exception error) when (options.Retry)
+            catch (Exception error) when (Retries)
             {
                 // The host never sees this exception, and the node's warning has no stack trace.
                 node.Log.LeaderServiceFailed(serviceType.Name, error);
@@ -79,7 +110,7 @@ namespace ClusterGossip.Extensions.Hosting
             await using var disposal = scope.ConfigureAwait(false);
             scope.ServiceProvider.GetRequiredService<CurrentTerm>().Lead = lead;
             var service = (IHostedService)scope.ServiceProvider.GetRequiredService(serviceType);
-            var staged = options.CallLifecycleMethods ? service as IHostedLifecycleService : null;
+            var staged = CallsLifecycleMethods ? service as IHostedLifecycleService : null;
             Task work = Task.CompletedTask;
             try
             {

@@ -2,6 +2,7 @@ using System;
 using System.Collections.Concurrent;
 using System.Linq;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace ClusterGossip.Extensions.Hosting
 {
@@ -91,15 +92,19 @@ namespace ClusterGossip.Extensions.Hosting
             LogLevel.Error, new EventId(17, nameof(LeaderServiceFailed)),
             "{Node}: The leader service {Type} failed");
 
+        private static readonly Action<ILogger, string, string, Exception?> RunFailed = Define(
+            LogLevel.Error, new EventId(18, nameof(ScheduledJobFailed)),
+            "{Node}: The scheduled job {Type} failed");
+
         private readonly ConcurrentDictionary<(string, ChangeKind, int), Action<string>> writers =
             new ConcurrentDictionary<(string, ChangeKind, int), Action<string>>();
         private readonly ILoggerFactory loggers;
         private readonly ILogger logger;
 
-        internal NodeLog(ILoggerFactory loggers)
+        internal NodeLog(ILoggerFactory? loggers)
         {
-            this.loggers = loggers;
-            logger = loggers.CreateLogger(Category);
+            this.loggers = loggers ?? NullLoggerFactory.Instance;
+            logger = CreateLogger(Category);
         }
 
         /// <summary>The name that each line has.</summary>
@@ -165,12 +170,21 @@ namespace ClusterGossip.Extensions.Hosting
         internal void LeaderServiceFailed(string type, Exception error) =>
             TermFailed(logger, Node, type, error);
 
+        internal void ScheduledJobFailed(string type, Exception error) =>
+            RunFailed(logger, Node, type, error);
+
         private static Action<ILogger, string, string, Exception?> Define(
             LogLevel level, EventId id, string template) =>
             LoggerMessage.Define<string, string>(level, id, template);
 
         private ILogger LoggerOf(string part) =>
-            part.Length == 0 ? logger : loggers.CreateLogger(Category + "." + part);
+            part.Length == 0 ? logger : CreateLogger(Category + "." + part);
+
+        private ILogger CreateLogger(string category)
+        {
+            ILogger created = loggers.CreateLogger(category);
+            return created is NullLogger ? new StandardErrorLogger() : created;
+        }
 
         /// <summary>Makes the writer of all lines of the same part, kind and code.</summary>
         private Action<string> Writer(Change line)

@@ -3,20 +3,22 @@ using System.Collections.Concurrent;
 using System.Collections.Generic;
 using System.Diagnostics.CodeAnalysis;
 using System.Diagnostics.Metrics;
+using System.Globalization;
 using System.Linq;
 using System.Reflection;
 using System.Threading;
 using System.Threading.Tasks;
+using ClusterGossip.Interop;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
-using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Options;
 
 namespace ClusterGossip.Extensions.Hosting
 {
     /// <summary>Opens a node with the host, and closes it with the host.</summary>
-    internal sealed class NodeService : IHostedService, IDisposable
+    [SuppressMessage("Performance", "CA1822", Justification = "Members of an interface.")]
+    internal sealed class NodeService : IHostedLifecycleService, IDisposable
     {
         /// <summary>
         /// Whether the tool that writes OpenAPI documents runs the program. It starts all hosted
@@ -27,6 +29,12 @@ namespace ClusterGossip.Extensions.Hosting
 
         /// <summary>Longer than Kestrel's start, and shorter than a supervisor waits.</summary>
         private static readonly TimeSpan StartGrace = TimeSpan.FromSeconds(8);
+
+        /// <summary>
+        /// Time to leave after ShutdownTimeout, all of which one streaming request can use. It
+        /// covers the default leave_timeout of every profile.
+        /// </summary>
+        private static readonly TimeSpan LeaveGrace = TimeSpan.FromSeconds(3);
 
         /// <summary>The settings that an isolated node keeps, besides the max_* limits.</summary>
         private static readonly string[] IsolatedSettings =
@@ -41,6 +49,10 @@ namespace ClusterGossip.Extensions.Hosting
         private readonly StopTracker? stops;
         private readonly NodeLog log;
         private readonly Lazy<Node> node;
+        private readonly Lazy<bool> isLevel2;
+
+        /// <summary>Whether the host's join call has added this node.</summary>
+        private readonly bool isJoin;
         private NodeMeter? meter;
         private SettingsFollower? follower;
         private CancellationToken shutdownTimeout;
@@ -56,8 +68,10 @@ namespace ClusterGossip.Extensions.Hosting
             this.name = name;
             this.services = services;
             options = NodeSection.OptionsOf(services, name);
-            log = new NodeLog(services.GetService<ILoggerFactory>() ?? NullLoggerFactory.Instance);
+            log = new NodeLog(services.GetService<ILoggerFactory>());
             node = new Lazy<Node>(Open);
+            isJoin = name.Length == 0 && services.GetService<JoinMarker>() != null;
+            isLevel2 = new Lazy<bool>(ReadIsLevel2);
             lifetime = services.GetService<IHostApplicationLifetime>();
             stops = services.GetService<StopTracker>();
             // Only this comes after each step of each service, whatever their order. The host does
@@ -70,7 +84,14 @@ namespace ClusterGossip.Extensions.Hosting
 
         internal bool IsEnabled => options.Enabled;
 
-        internal bool WarmsUp => options.WarmUp && lifetime != null;
+        internal bool IsIsolated => options.Isolated;
+
+        /// <summary>Whether <c>defaults</c> is at least 2, even if the node is faked.</summary>
+        internal bool IsLevel2 => isLevel2.Value;
+
+        internal bool WarmsUp => (options.ExplicitWarmUp ?? IsLevel2) && lifetime != null;
+
+        internal bool IsStopping => lifetime?.ApplicationStopping.IsCancellationRequested == true;
 
         internal NodeLog Log => log;
 
@@ -127,6 +148,21 @@ namespace ClusterGossip.Extensions.Hosting
             }
         }
 
+        /// <summary>The node for a feature without an interface; null if it must not run.</summary>
+        internal Node? FindNodeFor(string feature)
+        {
+            try
+            {
+                return IsBuild ? null : Implement<Node>();
+            }
+            catch (NodeUnavailableException)
+            {
+                log.NotStarted(feature, "The node is disabled or replaced by a fake. To run this"
+                    + " feature in a test, enable the node and set GossipHostOptions.Isolated.");
+                return null;
+            }
+        }
+
         /// <summary>The blocking form of the start, for <see cref="EarlyStart"/>.</summary>
         internal void StartEarly(CancellationToken cancellationToken)
         {
@@ -139,6 +175,8 @@ namespace ClusterGossip.Extensions.Hosting
             }
         }
 
+        public Task StartingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
         public async Task StartAsync(CancellationToken cancellationToken)
         {
             if (!hasStartedEarly && lifetime?.ApplicationStopping.IsCancellationRequested != true)
@@ -150,11 +188,23 @@ namespace ClusterGossip.Extensions.Hosting
             }
         }
 
+        public Task StartedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+        /// <summary>Keeps the web server open until clients have stopped picking it.</summary>
+        public Task StoppingAsync(CancellationToken cancellationToken) =>
+            node.IsValueCreated && IsLevel2 ? Node.BeginShutdownAsync() : Task.CompletedTask;
+
         public Task StopAsync(CancellationToken cancellationToken)
         {
             shutdownTimeout = cancellationToken;
             return lifetime == null ? CloseAsync() : Task.CompletedTask;
         }
+
+        public Task StoppedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+        /// <summary>Waits until the jobs have returned, or their time to stop is over.</summary>
+        internal Task StopJobsAsync(CancellationToken cancellationToken) =>
+            node.IsValueCreated ? Node.StopJobsAsync(cancellationToken) : Task.CompletedTask;
 
         public void Dispose()
         {
@@ -176,7 +226,7 @@ namespace ClusterGossip.Extensions.Hosting
             (name.Length == 0 ? services.GetService<T>() : null)
                 ?? services.GetKeyedService<T>(name);
 
-        private static NodeSettings Isolate(NodeSettings given)
+        private NodeSettings Isolate(NodeSettings given)
         {
             NodeSettings settings =
                 new NodeSettings { Cluster = "isolated-" + Guid.NewGuid(), Bind = "127.0.0.1:0" };
@@ -188,7 +238,24 @@ namespace ClusterGossip.Extensions.Hosting
                     settings[setting] = given[setting];
                 }
             }
+            // Not among the kept settings, because the level may come from any source.
+            settings.Defaults = IsLevel2 ? Constants.JoinDefaults : (int?)null;
             return settings;
+        }
+
+        private bool ReadIsLevel2()
+        {
+            try
+            {
+                string level = services.GetRequiredService<IOptionsMonitor<NodeSettings>>()
+                    .Get(name).Resolve("defaults");
+                return int.Parse(level, CultureInfo.InvariantCulture) >= Constants.JoinDefaults;
+            }
+            catch (Exception)
+            {
+                // Wrong settings are an error only for a node that opens with them.
+                return isJoin;
+            }
         }
 
         private static async Task LeaveAsync(Node node)
@@ -247,6 +314,12 @@ namespace ClusterGossip.Extensions.Hosting
                 return;
             }
             Node opened = Node;
+            if (isJoin && !options.HasSyncTimeout)
+            {
+                await opened.WaitSyncedAsync(Node.JoinTimeout, cancellationToken)
+                    .ConfigureAwait(false);
+                return;
+            }
             if (options.SyncTimeout == TimeSpan.Zero)
             {
                 return;
@@ -317,6 +390,26 @@ namespace ClusterGossip.Extensions.Hosting
             }
         }
 
+        /// <summary>Replicas that ignore their seeds and secret would all lead.</summary>
+        private void WarnOfIgnoredVariables(NodeSettings given)
+        {
+            // The variables are meant for the default node. A program may also pass them on itself.
+            if (name.Length != 0 || options.Isolated || given.ReadEnvironment)
+            {
+                return;
+            }
+            string[] ignored = GossipLibrary.Settings.Where(each => given[each.Name] == null)
+                .Select(each => "CLUSTER_GOSSIP_" + each.Name.ToUpperInvariant())
+                .Where(each => !string.IsNullOrEmpty(Environment.GetEnvironmentVariable(each)))
+                .ToArray();
+            if (ignored.Length != 0)
+            {
+                log.ConfigurationProblem($"This node ignores {string.Join(", ", ignored)}. To read"
+                    + " the variables, add it with builder.AddClusterGossip(cluster), or set"
+                    + " ReadEnvironment in the callback of AddClusterGossip");
+            }
+        }
+
         private IEnumerable<string> OtherBinds() => services.GetServices<Registration>()
             .Where(other => other.Name != name)
             .Select(other => services.GetRequiredKeyedService<NodeService>(other.Name).FutureBind())
@@ -349,11 +442,15 @@ namespace ClusterGossip.Extensions.Hosting
             }
             isClosing = true;
             follower?.Dispose();
+            using CancellationTokenSource grace = new CancellationTokenSource();
+            using CancellationTokenRegistration link =
+                shutdownTimeout.Register(() => grace.CancelAfter(LeaveGrace));
+            CancellationToken limit = IsLevel2 ? grace.Token : shutdownTimeout;
             // Announces the departure also if no time is left.
-            await LeaveAsync(Node).WaitAsync(shutdownTimeout)
+            await LeaveAsync(Node).WaitAsync(limit)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             meter?.Freeze();
-            if (!await Node.TryCloseAsync(shutdownTimeout).ConfigureAwait(false))
+            if (!await Node.TryCloseAsync(limit).ConfigureAwait(false))
             {
                 log.StopTimedOut();
             }
@@ -381,6 +478,10 @@ namespace ClusterGossip.Extensions.Hosting
             // The host handles the signals. The node would close under the requests.
             settings.LeaveOnTermination &= lifetime == null;
             settings.SetDefault("log_level", log.LowestEnabled());
+            if (IsLevel2)
+            {
+                settings.SetDefault("leave_timeout", HostTimeouts.JobStop(services));
+            }
             string? weight = WarmsUp ? settings.Resolve(Drainer.Weight) : null;
             if (weight != null)
             {
@@ -391,6 +492,7 @@ namespace ClusterGossip.Extensions.Hosting
             {
                 log.Attach(opened, name, given.Log);
                 WarnIfReplaced(opened);
+                WarnOfIgnoredVariables(given);
                 if (Configurations.Any(source => source.Validation != null))
                 {
                     opened.AddGauge("cluster_gossip_config_rejected_keys",
@@ -413,6 +515,12 @@ namespace ClusterGossip.Extensions.Hosting
             {
                 stops.HasOpenNode = true;
             }
+            PrepareShutdown(opened);
+            return opened;
+        }
+
+        private void PrepareShutdown(Node opened)
+        {
             if (options.LeaveEarly)
             {
                 lifetime?.ApplicationStopping.Register(() => _ = LeaveAsync(opened));
@@ -425,7 +533,16 @@ namespace ClusterGossip.Extensions.Hosting
                     new Drainer(opened, log).Begin();
                 });
             }
-            return opened;
+            if (IsLevel2)
+            {
+                // Does not wait for StoppingAsync, which another service can delay.
+                lifetime?.ApplicationStopping.Register(() => _ = opened.BeginShutdownAsync());
+            }
+        }
+
+        /// <summary>Shows that the host's join call has added the default node.</summary>
+        internal sealed class JoinMarker
+        {
         }
 
         /// <summary>Lists a node, because keyed services cannot be enumerated.</summary>

@@ -12,9 +12,14 @@ namespace ClusterGossip
 
         /// <summary>
         /// Whether <c>AddLeaderService</c> calls the four additional methods of an
-        /// <c>IHostedLifecycleService</c> in each term. Other calls ignore it.
+        /// <c>IHostedLifecycleService</c> in each term. Other calls ignore it. At level 2 of
+        /// <c>defaults</c>, it is on unless you set it to false.
         /// </summary>
-        public bool CallLifecycleMethods { get; set; }
+        public bool CallLifecycleMethods
+        {
+            get => ExplicitCallLifecycleMethods ?? false;
+            set => ExplicitCallLifecycleMethods = value;
+        }
 
         /// <summary>0.5 s to 60 s, rounded up to milliseconds; null for 3 s.</summary>
         public TimeSpan? Lease { get; set; }
@@ -38,5 +43,7 @@ namespace ClusterGossip
         }
 
         internal bool? ExplicitRetry { get; private set; }
+
+        internal bool? ExplicitCallLifecycleMethods { get; private set; }
     }
 }

@@ -9,7 +9,7 @@ namespace ClusterGossip
     /// <content>Opens a node the way that a service needs it.</content>
     public sealed partial class Node
     {
-        private static TimeSpan JoinTimeout => TimeSpan.FromMilliseconds(Constants.JoinTimeoutMs);
+        internal static TimeSpan JoinTimeout => TimeSpan.FromMilliseconds(Constants.JoinTimeoutMs);
 
         /// <summary>Whether the node has the defaults of Join, however it was opened.</summary>
         private bool HasJoinDefaults =>

@@ -60,7 +60,7 @@ namespace ClusterGossip.Tests
             string Category, EventId Id, string Text, Dictionary<string, object> Values);
 
         [SuppressMessage("Performance", "CA1822", Justification = "Members of an interface.")]
-        private sealed class Recorder : ILoggerProvider, ILogger
+        internal sealed class Recorder : ILoggerProvider, ILogger
         {
             private readonly ConcurrentQueue<Line> lines;
             private readonly string category;

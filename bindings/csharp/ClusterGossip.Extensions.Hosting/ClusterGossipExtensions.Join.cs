@@ -1,0 +1,119 @@
+using System;
+using System.Diagnostics.CodeAnalysis;
+using ClusterGossip;
+using ClusterGossip.Extensions.Hosting;
+using ClusterGossip.Interop;
+using Microsoft.Extensions.DependencyInjection.Extensions;
+using Microsoft.Extensions.Hosting;
+
+namespace Microsoft.Extensions.DependencyInjection
+{
+    /// <content>Joining, services, discovery and scheduled jobs.</content>
+    public static partial class ClusterGossipExtensions
+    {
+        /// <summary>
+        /// Joins a cluster when the host starts, as <see cref="Node.Join"/> does, and adds the
+        /// node's health checks.
+        /// </summary>
+        /// <remarks>
+        /// The node has <c>defaults</c> at level 2. It reads the variables <c>CLUSTER_GOSSIP_*</c>,
+        /// and the configuration section <c>Gossip</c>, which overrides them. The start fails if
+        /// the node is not synced after 15 s; see <see cref="GossipHostOptions.SyncTimeout"/>.
+        /// </remarks>
+        /// <param name="builder">The application's builder.</param>
+        /// <param name="cluster">The name of the cluster, unless the section has one.</param>
+        /// <param name="configure">Overrides the other settings. May be null.</param>
+        /// <returns>The builder.</returns>
+        public static IHostApplicationBuilder AddClusterGossip(this IHostApplicationBuilder builder,
+            string cluster, Action<NodeSettings>? configure = null)
+        {
+            ArgumentNullException.ThrowIfNull(builder);
+            ArgumentException.ThrowIfNullOrEmpty(cluster);
+            builder.Services.TryAddSingleton(new NodeService.JoinMarker());
+            builder.Services
+                .AddClusterGossip(settings =>
+                {
+                    settings.SetDefault("defaults", Constants.JoinDefaults);
+                    (settings.Cluster, settings.ReadEnvironment) = (cluster, true);
+                })
+                .AddClusterGossip(builder.Configuration.GetSection("Gossip"))
+                .AddClusterGossip(configure)
+                .AddHealthChecks().AddClusterGossip();
+            return builder;
+        }
+
+        /// <summary>Publishes this host as an endpoint of a service while it is healthy.</summary>
+        /// <remarks>
+        /// The host is healthy unless a health check with the tag <c>ready</c> is Unhealthy or
+        /// hangs. At shutdown, the endpoint is withdrawn before the web server closes.
+        /// </remarks>
+        /// <param name="services">The services.</param>
+        /// <param name="name">The service's name. <c>HttpClient</c> needs it in lowercase.</param>
+        /// <param name="url">
+        /// The endpoint, as for <see cref="Node.RegisterService"/>; null for the address at which
+        /// the web server listens.
+        /// </param>
+        /// <returns>The services.</returns>
+        /// <exception cref="InvalidOperationException">The node has not been added.</exception>
+        public static IServiceCollection AddGossipService(
+            this IServiceCollection services, string name, string? url = null)
+        {
+            ArgumentNullException.ThrowIfNull(services);
+            ArgumentException.ThrowIfNullOrEmpty(name);
+            KeyOfAddedNode(services, null);
+            return services.AddHealthChecks().Services.AddSingleton<IHostedService>(
+                provider => new EndpointService(provider, name, url));
+        }
+
+        /// <summary>
+        /// Sends each request of a client to an endpoint of the service that its URL names as the
+        /// host, such as <c>http://orders</c>. The endpoints take turns.
+        /// </summary>
+        /// <remarks>
+        /// A request throws <see cref="System.Net.Http.HttpRequestException"/> if the service has
+        /// no endpoint. Add a retry handler first, so that each attempt picks an endpoint.
+        /// </remarks>
+        /// <param name="builder">The client's builder.</param>
+        /// <returns>The builder.</returns>
+        /// <exception cref="InvalidOperationException">The node has not been added.</exception>
+        public static IHttpClientBuilder AddGossipDiscovery(this IHttpClientBuilder builder)
+        {
+            ArgumentNullException.ThrowIfNull(builder);
+            string key = KeyOfAddedNode(builder.Services, null);
+            return builder.AddHttpMessageHandler(provider =>
+                new DiscoveryHandler(provider.GetRequiredKeyedService<NodeService>(key)));
+        }
+
+        /// <summary>Runs a job at set times on one replica. Each run has its own scope.</summary>
+        /// <remarks>
+        /// Each slot runs at least once. A run that throws is retried, and missed slots become one
+        /// run. At shutdown, a running slot gets five sixths of the host's <c>ShutdownTimeout</c>.
+        /// The host does not start if the expression or the time zone is invalid.
+        /// </remarks>
+        /// <typeparam name="T">The job.</typeparam>
+        /// <param name="services">The services.</param>
+        /// <param name="name">The name of the schedule: 1 to 200 bytes of UTF-8.</param>
+        /// <param name="expression">
+        /// A cron expression such as <c>0 3 * * *</c>, or an interval such as <c>30s</c>.
+        /// </param>
+        /// <param name="configure">Sets the timeout, time zone or deadline. May be null.</param>
+        /// <returns>The services.</returns>
+        /// <exception cref="InvalidOperationException">The node has not been added.</exception>
+        public static IServiceCollection AddScheduledJob<
+            [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] T>(
+            this IServiceCollection services, string name, string expression,
+            Action<GossipScheduleOptions>? configure = null)
+            where T : class, IScheduledJob
+        {
+            ArgumentNullException.ThrowIfNull(services);
+            ArgumentException.ThrowIfNullOrEmpty(name);
+            ArgumentException.ThrowIfNullOrEmpty(expression);
+            KeyOfAddedNode(services, null);
+            GossipScheduleOptions options = new GossipScheduleOptions();
+            configure?.Invoke(options);
+            services.TryAddScoped<T>();
+            return services.AddSingleton<IHostedService>(provider =>
+                new ScheduledJobService(provider, typeof(T), name, expression, options));
+        }
+    }
+}

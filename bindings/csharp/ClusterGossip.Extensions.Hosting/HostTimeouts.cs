@@ -1,0 +1,49 @@
+using System;
+using System.Threading;
+using Microsoft.Extensions.Options;
+
+namespace ClusterGossip.Extensions.Hosting
+{
+    /// <summary>Reads the timeouts of <c>HostOptions</c>.</summary>
+    internal static class HostTimeouts
+    {
+        // By name, so that this package depends only on the hosting abstractions. The trimmer
+        // follows these names only while they are constants at each call.
+        private const string HostOptions =
+            "Microsoft.Extensions.Hosting.HostOptions, Microsoft.Extensions.Hosting";
+        private const string HostOptionsService = "Microsoft.Extensions.Options.IOptions`1[["
+            + HostOptions + "]], Microsoft.Extensions.Options";
+
+        /// <summary>The default ShutdownTimeout, of which five sixths are level 2's 25 s.</summary>
+        private static readonly TimeSpan DefaultShutdown = TimeSpan.FromSeconds(30);
+
+        /// <summary>The maximum of the setting <c>leave_timeout</c>.</summary>
+        private static readonly TimeSpan JobStopMax = TimeSpan.FromMinutes(10);
+
+        internal static TimeSpan Startup(IServiceProvider services) =>
+            Read(services) is object options
+            && Type.GetType(HostOptions)?.GetProperty("StartupTimeout")?.GetValue(options)
+                is TimeSpan timeout
+                ? timeout
+                : Timeout.InfiniteTimeSpan;
+
+        /// <summary>A job's time to stop; null if the default of level 2 fits the host.</summary>
+        internal static TimeSpan? JobStop(IServiceProvider services)
+        {
+            if (!(Read(services) is object options
+                && Type.GetType(HostOptions)?.GetProperty("ShutdownTimeout")?.GetValue(options)
+                    is TimeSpan timeout) || timeout == DefaultShutdown)
+            {
+                return null;
+            }
+            // The last sixth is for the other services to stop, and for the node to leave.
+            var share = TimeSpan.FromMilliseconds(Math.Floor(timeout.TotalMilliseconds * 5 / 6));
+            return timeout == Timeout.InfiniteTimeSpan || share > JobStopMax ? JobStopMax : share;
+        }
+
+        private static object? Read(IServiceProvider services) =>
+            Type.GetType(HostOptionsService) is Type type
+                ? (services.GetService(type) as IOptions<object>)?.Value
+                : null;
+    }
+}

@@ -1,0 +1,17 @@
+using System.Threading;
+using System.Threading.Tasks;
+
+namespace ClusterGossip.Extensions.Hosting
+{
+    /// <summary>A job for <c>AddScheduledJob</c>. Each run has its own scope.</summary>
+    public interface IScheduledJob
+    {
+        /// <summary>Does the work of one slot. If it throws, the slot is retried.</summary>
+        /// <param name="run">The slot, which is an idempotency key, and the fencing token.</param>
+        /// <param name="cancellationToken">
+        /// Canceled if the lease is lost or the run times out, but not when shutdown begins.
+        /// </param>
+        /// <returns>A task that completes when the work is done.</returns>
+        Task RunAsync(ScheduledRun run, CancellationToken cancellationToken);
+    }
+}
