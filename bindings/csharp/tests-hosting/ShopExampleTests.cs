@@ -67,6 +67,28 @@ namespace ClusterGossip.Tests
             Check.Equal("499", Get(second, "/quotes/7"));
         }
 
+        public async Task ConcurrentHandlerAnswersWhileAnotherRequestWaits()
+        {
+            Node node = Open();
+            TaskCompletionSource<int> slow = new();
+            Task serving = QuoteHandler.ServeAsync(node, "quote", item => item.As<int>() switch
+            {
+                0 => slow.Task,
+                1 => Task.FromResult(1),
+                _ => throw new ArgumentException("no such item"),
+            });
+            Task<Entry> Ask(int item) => node.RequestAsync("quote", item, timeout: Patience);
+            await node.WaitListeningAsync(Patience);
+            Task<Entry> first = Ask(0);
+            node.Send("quote", 2);
+            Check.Equal(1, (await Ask(1)).As<int>());
+            Check.Contains("no such item", (await Task.WhenAny(Ask(2))).Exception.Message);
+            slow.SetResult(7);
+            Check.Equal(7, (await first).As<int>());
+            await node.CloseAsync();
+            await InTime(serving);
+        }
+
         public async Task GapClearsTheCache()
         {
             await using WebApplication app = await Start();

@@ -25,8 +25,8 @@ namespace Examples
         internal static IHost Build(params string[] arguments)
         {
             HostApplicationBuilder builder = Host.CreateApplicationBuilder(arguments);
-            builder.Services.AddClusterGossip(builder.Configuration.GetSection("Gossip"));
-            builder.Services.AddLeaderService<Leader>("reports", job => job.Retry = true);
+            builder.AddClusterGossip("reports");
+            builder.Services.AddLeaderService<Leader>("reports");
             return builder.Build();
         }
 

@@ -3,7 +3,6 @@
 
 using System.Runtime.InteropServices;
 using ClusterGossip;
-using ClusterGossip.Extensions.Hosting;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.DependencyInjection;
 
@@ -14,9 +13,8 @@ namespace Examples
         internal static WebApplication Build(params string[] arguments)
         {
             WebApplicationBuilder builder = WebApplication.CreateBuilder(arguments);
-            builder.Services.AddClusterGossip(builder.Configuration.GetSection("Gossip"));
-            builder.Services.Configure<GossipHostOptions>(options => options.WarmUp = true);
-            builder.Services.AddHealthChecks().AddClusterGossip();
+            builder.AddClusterGossip("shop");
+            builder.Services.AddGossipService("web");
 
             WebApplication app = builder.Build();
             app.MapHealthChecks("/ready");

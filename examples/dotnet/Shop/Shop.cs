@@ -15,12 +15,10 @@ namespace Examples
         internal static WebApplication Build(params string[] arguments)
         {
             WebApplicationBuilder builder = WebApplication.CreateBuilder(arguments);
-            builder.Services.AddClusterGossip(builder.Configuration.GetSection("Gossip"));
-            builder.Services.AddHealthChecks().AddClusterGossip();
+            builder.AddClusterGossip("shop");
             builder.Services.AddOptions<ShopOptions>()
                 .BindConfiguration("Shop").ValidateDataAnnotations().ValidateOnStart();
-            builder.AddClusterGossipValidatedConfiguration(
-                "config:", shared => shared.Validate<ShopOptions>());
+            builder.AddClusterGossipValidatedConfiguration("config:");
             builder.Services.AddMemoryCache().AddScoped<PriceStore>().AddSingleton<PriceCache>();
             builder.Services.AddHostedService(all => all.GetRequiredService<PriceCache>());
             builder.Services.AddHostedService<QuoteHandler>();

@@ -26,7 +26,7 @@ namespace Examples
         internal static IHost Build(params string[] arguments)
         {
             HostApplicationBuilder builder = Host.CreateApplicationBuilder(arguments);
-            builder.Services.AddClusterGossip(builder.Configuration.GetSection("Gossip"));
+            builder.AddClusterGossip("workers");
             builder.Services.AddHostedService<Worker>();
             return builder.Build();
         }
