@@ -108,8 +108,8 @@ hosting() {
     if ! is_new "$first/Program.cs" "$readme"; then
         mkdir -p "$first"
         awk '/^```$/ && on { exit } on; /^```csharp/ { on = 1 }' "$readme" >"$first/Program.cs"
-        printf 'global using %s;\n' System{,.Collections.Generic,.IO,.Linq,.Threading{,.Tasks}} \
-            Microsoft.AspNetCore.{Builder,Hosting,Http,Routing} \
+        printf 'global using %s;\n' System{,.Collections.Generic,.IO,.Linq,.Net.Http} \
+            System.Threading{,.Tasks} Microsoft.AspNetCore.{Builder,Hosting,Http,Routing} \
             Microsoft.Extensions.{Configuration,DependencyInjection,Hosting,Logging} \
             >"$first/Usings.cs"
     fi

@@ -1,5 +1,5 @@
-// Tests the hosting guide's kill switch with Microsoft.FeatureManagement, for each way to define a
-// flag. test-dotnet.sh runs it if NuGet is reachable.
+// Tests the hosting guide's recipe with Microsoft.FeatureManagement: the kill switch for each way
+// to define a flag, and typos. test-dotnet.sh runs it if NuGet is reachable.
 using System;
 using System.Collections.Generic;
 using System.Threading.Tasks;
@@ -8,6 +8,7 @@ using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.FeatureManagement;
+using Microsoft.FeatureManagement.FeatureFilters;
 
 HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
 builder.Configuration.AddInMemoryCollection(new Dictionary<string, string?>
@@ -19,29 +20,35 @@ builder.Configuration.AddInMemoryCollection(new Dictionary<string, string?>
     ["feature_management:feature_flags:0:id"] = "Listed",
     ["feature_management:feature_flags:0:enabled"] = "true",
 });
-builder.Services.AddClusterGossip(builder.Configuration.GetSection("Gossip"));
+builder.AddClusterGossip("shop");
 builder.Services.AddFeatureManagement();
 builder.Services.Configure<ConfigurationFeatureDefinitionProviderOptions>(
     o => o.CustomConfigurationMergingEnabled = true);
-builder.AddClusterGossipValidatedConfiguration("config:",
-    shared => shared.Validate(all => all.GetValue<bool>("FeatureManagement:Plain")));
+builder.AddClusterGossipValidatedConfiguration("config:", shared => shared.Validate(all =>
+{
+    using var definitions = new ConfigurationFeatureDefinitionProvider(all);
+    var flags = new FeatureManager(definitions) { FeatureFilters = [new PercentageFilter()] };
+    foreach (string flag in flags.GetFeatureNamesAsync().ToBlockingEnumerable())
+    {
+        flags.IsEnabledAsync(flag).GetAwaiter().GetResult();
+        all.GetValue<bool?>("FeatureManagement:" + flag); // Otherwise "ture" turns the flag off.
+    }
+}));
 using IHost host = builder.Build();
 await host.StartAsync();
 
 var values = host.Services.GetRequiredService<ISharedValues>();
 int failures = 0;
-bool mergesBothSchemas = typeof(IFeatureManager).Assembly.GetName().Version >= new Version(4, 7);
 foreach (string flag in "Plain Filtered Listed".Split())
 {
     await TurnsOff(flag, "config:feature_management:feature_flags:" + flag,
         new Dictionary<string, object> { ["id"] = flag, ["enabled"] = false });
-    if (flag == "Plain" || mergesBothSchemas)
-    {
-        await TurnsOff(flag, "config:FeatureManagement:" + flag, "false");
-    }
+    await TurnsOff(flag, "config:FeatureManagement:" + flag, "false");
 }
-values.Share("config:FeatureManagement:Plain", "ture");
-await Expect("Plain", true, "after a typo");
+await Rejects("Listed", "config:feature_management:feature_flags:Listed",
+    new Dictionary<string, object> { ["id"] = "Listed", ["enabled"] = "flase" });
+await Rejects("Filtered", "config:FeatureManagement:Filtered:EnabledFor:0:Name", "Precentage");
+await Rejects("Plain", "config:FeatureManagement:Plain", "ture");
 await host.StopAsync();
 return failures;
 
@@ -52,6 +59,13 @@ async Task TurnsOff(string flag, string key, object value)
     await Expect(flag, false, "after sharing " + key);
     values.Unshare(key);
     await Expect(flag, true, "after unsharing " + key);
+}
+
+async Task Rejects(string flag, string key, object value)
+{
+    values.Share(key, value);
+    await Expect(flag, true, "after a typo in " + key);
+    values.Unshare(key);
 }
 
 async Task Expect(string flag, bool expected, string step)

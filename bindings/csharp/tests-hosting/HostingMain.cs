@@ -28,7 +28,10 @@ namespace ClusterGossip.Tests
             builder.Services.AddClusterGossip(builder.Configuration.GetSection("Gossip"));
             builder.Services.AddClusterGossip(settings => settings.LeaveOnTermination = true);
             builder.Services.AddSingleton<IHostedService, LastWriter>();
+            builder.Services.AddHealthChecks().AddClusterGossip();
             WebApplication app = builder.Build();
+            app.MapHealthChecks("/ready");
+            app.MapPut("/load/{value}", (Node node, double value) => node.Set("load", value));
             app.MapGet("/cluster", (Node node) => node.Setting("cluster") + node.Setting("seeds"));
             app.MapGet("/slow/{number}", async (Node node, int number) =>
             {

@@ -70,13 +70,28 @@ namespace ClusterGossip.Tests
             Check.Equal(null, StatusOf(observer, "built"));
         }
 
-        /// <summary>The services are the first program of the README.</summary>
+        public async Task FirstProgramOfTheReadmeCallsItsReplicas()
+        {
+            using WebProcess first = new WebProcess("Readme", Arguments("web"));
+            using WebProcess second = new WebProcess("Readme", Arguments("other"));
+            string url = second.Url;
+            HashSet<string> names = new HashSet<string>();
+            Until("both are published", () => observer.Get("service:web").Count == 2);
+            Until("both answer", () =>
+                names.Add(Http.GetStringAsync(url + "/any").Result) && names.Count == 2);
+            Until("the job is registered", () => observer.GetShared("schedule:invoices") != null);
+            first.Terminate();
+            AwaitDeparture(first);
+            Check.Equal(await Http.GetStringAsync(url + "/name"),
+                await Http.GetStringAsync(url + "/any"));
+        }
+
         public async Task RollingRestartUnderLoadFailsNoRequest()
         {
             List<WebProcess> all = new List<WebProcess>();
             WebProcess Start()
             {
-                all.Add(new WebProcess("Readme", Arguments("web" + all.Count)));
+                all.Add(new WebProcess(Tests, Arguments("web" + all.Count).Prepend("--service")));
                 return all[^1];
             }
 
