@@ -3,8 +3,8 @@
 #
 #     bindings/csharp/build.sh PART...
 #
-# A PART is library, tests, hosting, signalr, protoactor, bench, bench-servers, demo, peer, guest,
-# mono, standard, or a FILE.cs.
+# A PART is library, tests, hosting, replica, signalr, protoactor, bench, bench-servers, demo, peer,
+# guest, mono, standard, or a FILE.cs.
 #
 # Without arguments it builds all but protoactor, which needs sources from Debian. The program of a
 # FILE.cs goes beside it.
@@ -119,6 +119,15 @@ hosting() {
         "${net[@]}"
 }
 
+# The ASP.NET Core service of tests/deployments
+replica() {
+    local hosting=ClusterGossip.Extensions.Hosting
+    assembly "$out" "$hosting" "${asp[@]}" "-r:$out/ClusterGossip.dll"
+    runtime=Microsoft.AspNetCore.App program "$out" ServiceReplica \
+        tests/deployments/services/dotnet "${asp[@]}" "-r:$out/$hosting.dll" \
+        -langversion:12.0 -nullable:enable
+}
+
 # The SignalR backplane, and its application for tests/backplanes
 signalr() {
     local hosting=ClusterGossip.Extensions.Hosting
@@ -160,13 +169,14 @@ protoactor() {
         "-r:$out/ClusterGossip.Protobuf.dll"
 }
 
-(($#)) || set -- tests hosting signalr bench bench-servers demo peer guest mono standard
+(($#)) || set -- tests hosting replica signalr bench bench-servers demo peer guest mono standard
 [[ $* == mono ]] || assembly "$out" ClusterGossip "${net[@]}"
 for part in "$@"; do
     case $part in
     library) ;;
     tests) program "$out" ClusterGossip.Tests bindings/csharp/tests "${net[@]}" ;;
     hosting) hosting ;;
+    replica) replica ;;
     signalr) signalr ;;
     protoactor) protoactor ;;
     bench) program "$out" bench bindings/csharp/bench "${net[@]}" ;;

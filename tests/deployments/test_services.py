@@ -22,7 +22,6 @@ RELEASED = ROOT / "build" / "releases" / "d1392bd"
 ROLLOUTS = int(os.environ.get("ROLLOUTS", "2"))
 OUTAGE_SECONDS = int(os.environ.get("OUTAGE_SECONDS", "25"))
 SERVERS, CLIENT = [1, 2, 3], 4
-WORKERS = 4
 INTERVAL = 10
 
 pytestmark = pytest.mark.slow
@@ -45,17 +44,11 @@ def go_replica(tmp_path_factory):
 
 
 class Shop:
-    def __init__(self, network, folder, go_replica):
+    workers = 4
+
+    def __init__(self, network, folder, servers):
         self.network, self.folder = network, folder
-        uvicorn = [ROOT / "build/venv-servers/bin/uvicorn", "--app-dir", PROGRAMS, "app:app"]
-        # Otherwise uvicorn replaces a worker that starts slowly on a busy machine.
-        options = "--workers 2 --host 0.0.0.0 --log-level warning --timeout-worker-healthcheck 600"
-        self.commands = {
-            1: [*uvicorn, *options.split()],
-            2: [go_replica],
-            3: ["node", PROGRAMS / "server.mjs"],
-            CLIENT: [sys.executable, PROGRAMS / "client.py"],
-        }
+        self.commands = {**servers, CLIENT: [sys.executable, PROGRAMS / "client.py"]}
         self.client, self.schedule = None, f"{INTERVAL}s"
         (folder / "runs").touch()
         self.set_run_seconds(0.5)
@@ -73,6 +66,10 @@ class Shop:
         env = {**self.environment(), "CLUSTER_GOSSIP_SHARED_FILE": f"shared-{host}", **variables}
         options = {"cwd": self.folder, "env": env, "start_new_session": True}
         return self.network.start(host, command or self.commands[host], **options)
+
+    def stop(self, *hosts):
+        for host in hosts:
+            self.network.stop(host)
 
     def start_released(self, host):
         return self.start(
@@ -99,7 +96,7 @@ class Shop:
         return json.loads(self.client.request(command))
 
     def until_healthy(self):
-        until("all workers are healthy", lambda: self.ask()["healthy"] == WORKERS)
+        until("all workers are healthy", lambda: self.ask()["healthy"] == self.workers)
 
     def until_listed(self, host, is_listed):
         has_it = lambda: self.url(host) in self.ask()["endpoints"]
@@ -145,8 +142,16 @@ class Shop:
 
 @pytest.fixture
 def shop(tmp_path, go_replica):
+    uvicorn = [ROOT / "build/venv-servers/bin/uvicorn", "--app-dir", PROGRAMS, "app:app"]
+    # Otherwise uvicorn replaces a worker that starts slowly on a busy machine.
+    options = "--workers 2 --host 0.0.0.0 --log-level warning --timeout-worker-healthcheck 600"
+    servers = {
+        1: [*uvicorn, *options.split()],
+        2: [go_replica],
+        3: ["node", PROGRAMS / "server.mjs"],
+    }
     with Network(4) as network:
-        yield Shop(network, tmp_path, go_replica)
+        yield Shop(network, tmp_path, servers)
 
 
 def test_rollouts_refuse_no_call_and_interrupt_no_run(shop):
@@ -159,7 +164,7 @@ def test_rollouts_refuse_no_call_and_interrupt_no_run(shop):
         if rollout == 0:
             shop.next_event("start")
         for host in draw.sample(SERVERS, 3):
-            shop.network.stop(host)
+            shop.stop(host)
             shop.start(host)
             shop.until_healthy()
     shop.next_event("end")
@@ -176,7 +181,7 @@ def test_rollout_from_a_release_and_its_cold_start_lose_no_value(shop):
     shop.ask("share")
     shop.next_event("end")
     for host in SERVERS:
-        shop.network.stop(host)
+        shop.stop(host)
         shop.start(host)
         shop.until_listed(host, is_listed=True)
         shop.next_event("end")
@@ -184,8 +189,7 @@ def test_rollout_from_a_release_and_its_cold_start_lose_no_value(shop):
     shop.next_event("end")
     shop.assert_all_calls_succeeded()
 
-    for host in [CLIENT, *SERVERS]:
-        shop.network.stop(host)
+    shop.stop(CLIENT, *SERVERS)
     assert b"schedule:report" in (shop.folder / "shared-1").read_bytes()
     released = [shop.start_released(host) for host in SERVERS]
     assert [process.read_line() for process in released] == ["False"] * 3
@@ -237,8 +241,7 @@ def test_nightly_slot_runs_after_all_hosts_were_down(shop):
     shop.schedule = time.strftime("%S %M %H * * *", time.gmtime(due))
     shop.start_all()
     until("the schedule has a record", lambda: shop.ask()["record"])
-    for host in [CLIENT, *SERVERS]:
-        shop.network.stop(host)
+    shop.stop(CLIENT, *SERVERS)
     assert shop.events() == []
     time.sleep(max(0, due + 1 - time.time()))
     shop.start_all()

@@ -37,6 +37,7 @@ def answer(node, command):
         "outcomes": dict(outcomes),
         "endpoints": node.service("web").endpoints(),
         "healthy": len(node.get("service:web")),
+        "flag": node.shared_value("checkout", True),
         "record": node.shared_value("schedule:report"),
     }
 

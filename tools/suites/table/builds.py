@@ -46,6 +46,7 @@ def builds() -> list[Step]:
         computing(build("build-search", "tools/simulate.sh --help", reads=SIMULATOR), "sim"),
         build("build-mono", "bindings/csharp/build.sh mono", "", "dotnet mono", CSHARP),
         build("build-signalr", "bindings/csharp/build.sh signalr", "build-csharp"),
+        build("build-replica", "bindings/csharp/build.sh replica", "build-csharp"),
         build("build-valgrind", "tests/c/run.sh valgrind build", "build", "valgrind"),
         build("build-asan", "tests/c/run.sh asan build", "build"),
         build(

@@ -95,6 +95,16 @@ def deployments() -> list[Step]:
                 f"tests/deployments/services/ {GO} {NODE}",
             ),
         ),
+        *shards(
+            3,
+            python(
+                "dotnet-services",
+                f"{test}dotnet_services.py",
+                "build-cli build-replica build-releases",
+                "namespaces",
+                f"{test}services.py tests/deployments/services/",
+            ),
+        ),
         python(
             "service-pages",
             "tests/manual/test_service_pages.py",
