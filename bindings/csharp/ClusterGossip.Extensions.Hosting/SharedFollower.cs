@@ -19,6 +19,9 @@ namespace ClusterGossip.Extensions.Hosting
 
         // Combines a burst of changes into few reloads.
         private readonly Timer timer;
+
+        // Separate, so that it never postpones a shared change.
+        private readonly Timer reconsideration;
         private Subscription? changes;
         private IDisposable? otherLayers;
         private Entry[] accepted = Array.Empty<Entry>();
@@ -37,6 +40,7 @@ namespace ClusterGossip.Extensions.Hosting
             this.log = log;
             checks = source.Validation?.ChecksFor(services) ?? Array.Empty<Action>();
             timer = new Timer(_ => Refresh());
+            reconsideration = new Timer(_ => Refresh());
         }
 
         /// <summary>Whether the source has ever had values that pass its checks.</summary>
@@ -51,6 +55,7 @@ namespace ClusterGossip.Extensions.Hosting
             changes?.Dispose();
             otherLayers?.Dispose();
             timer.Dispose();
+            reconsideration.Dispose();
         }
 
         /// <summary>Loads the values if the node has synced, and follows them.</summary>
@@ -79,7 +84,9 @@ namespace ClusterGossip.Extensions.Hosting
             bool isOwnChange = Monitor.IsEntered(source.Updating) && isNotifying;
             if ((rejected.Count > 0 || !isLoaded) && !isOwnChange)
             {
-                timer.Change(0, Timeout.Infinite);
+                // This thread is still reporting the change, and .NET's change tokens can throw if
+                // another thread reports a change meanwhile.
+                reconsideration.Change(RetryInterval, Timeout.InfiniteTimeSpan);
             }
         }
 
