@@ -218,6 +218,12 @@ def test_flush_opens_no_node_and_reports_a_paused_receiver(tmp_path, caplog):
             assert backplanes.wait_sent(TIMEOUT)
 
 
+def link_node_packages(folder: Path) -> None:
+    (folder / "node_modules").mkdir()
+    (folder / "node_modules/cluster-gossip").symlink_to(ROOT)
+    (folder / "node_modules/socket.io").symlink_to(ROOT / "node_modules/socket.io")
+
+
 @pytest.mark.parametrize("end", ["process.kill(process.pid, 'SIGKILL')", "await emitter.close()"])
 def test_node_emitter_flushes_and_closes(tmp_path, monkeypatch, end):
     secret = "s" * 32
@@ -227,9 +233,7 @@ def test_node_emitter_flushes_and_closes(tmp_path, monkeypatch, end):
         [*re.findall(r"^(?:import|const settings) .*", imports, re.MULTILINE), emitter]
     )
     program += RECIPES["node-flush"] + end
-    (tmp_path / "node_modules").mkdir()
-    (tmp_path / "node_modules/cluster-gossip").symlink_to(ROOT)
-    (tmp_path / "node_modules/socket.io").symlink_to(ROOT / "node_modules/socket.io")
+    link_node_packages(tmp_path)
     (tmp_path / "emit.mjs").write_text(program)
     with Service(ADAPTERS["node-socketio"], tmp_path) as service:
         service.cluster = "chat"
@@ -238,3 +242,23 @@ def test_node_emitter_flushes_and_closes(tmp_path, monkeypatch, end):
         service.adapter = Adapter([*NODE, tmp_path / "emit.mjs"], SocketIOClient, "")
         assert service.run().wait(TIMEOUT) == (-signal.SIGKILL if "KILL" in end else 0)
         assert client.take() == [{"title": "Hello"}]
+
+
+def test_node_server_that_closes_with_unread_events_prints_no_warning(tmp_path, monkeypatch):
+    monkeypatch.setenv("SECRET_KEY", "s" * 32)
+    (server, emitter) = re.findall(r"^```js\n(.*?)^```", GUIDE, re.MULTILINE | re.DOTALL)
+    header = re.findall(r"^(?:import|const settings) .*", server, re.MULTILINE)
+    link_node_packages(tmp_path)
+    (tmp_path / "emit.mjs").write_text("\n".join([*header, emitter]))
+    # The job blocks the event loop, so its event is still unread when the server closes.
+    closing = """
+        import { execFileSync } from "node:child_process";
+        await io.sockets.adapter.serverCount();
+        execFileSync(process.execPath, [process.argv[2]]);
+        await io.close();
+    """
+    (tmp_path / "serve.mjs").write_text(server + closing)
+    with Service(Adapter([*NODE, tmp_path / "serve.mjs"], SocketIOClient, ""), tmp_path) as service:
+        worker = service.run(str(tmp_path / "emit.mjs"))
+        assert worker.wait(TIMEOUT) == 0
+        assert worker.log() == ""
