@@ -8,6 +8,15 @@ connects, and can call join(room) and say(room, text), which sends said(text) to
 In the Python and Node.js applications, identify() says the client's ID to that client, and
 add(room, ID) and remove(room, ID) change any client's rooms. Clients hear "gap" after a loss.
 `APP fail` says 100 numbered texts of 100 kB, and ends with an unhandled exception.
+
+The applications of recipes.py can also follow the manual's recipe. CHAT_BACKPLANE selects it:
+"recipe" for level 2, "ordered" for the level 1 recipe in Python, or the URL of a Redis server.
+In these applications, post(room, text) starts a `say` without waiting for it, and count() says the
+number of live servers to the caller.
+
+`APP job [ID]` says "news" to "all", and prints "sent". With an ID, it removes that client from
+"room" and says "secret" there, or prints "refused" if the removal fails. It prints "unsent" if
+`wait_sent` then fails, and finally "done".
 """
 
 from __future__ import annotations

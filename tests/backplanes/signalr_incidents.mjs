@@ -81,6 +81,27 @@ const scenarios = {
     assert.equal(await b.next(), "gap");
   },
 
+  async resultsEndOnlyWithTheirServer(t) {
+    const a = await connect(t, A);
+    const b = await connect(t, B);
+    const held = [await holdResult(a, b), await holdResult(b, a)];
+    const results = Promise.all(held.map(({ result }) => result));
+    await step("begin");
+    await step("dead");
+    await step("job");
+    await step("end");
+    // The job's message is lost. The results must still be pending when its gap is reported.
+    await takeUntil(b, "gap");
+    held.forEach(({ release }, index) => release(index));
+    assert.deepEqual(await results, [0, 1]);
+
+    const { result } = await holdResult(a, b);
+    const failure = assert.rejects(result, /Connection disconnected/);
+    // After a crash, only the departure can end the call.
+    await step("kill");
+    await failure;
+  },
+
   async slowClientCatchesUpOrReconnects(t) {
     const links = [];
     const received = [];

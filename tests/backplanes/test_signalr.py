@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import os
 import socket
 import subprocess
 import time
@@ -38,7 +39,7 @@ class Incident:
     """Two servers on two hosts. An outage cuts only the backplane, so clients stay connected."""
 
     def __init__(self, service: Service, *arguments: str, **settings: str) -> None:
-        self.service = service
+        self.service, self.settings = service, settings
         self.far_host = service.enter_context(second_host())
         command = ["serve", "--urls=http://0.0.0.0:0", *arguments]
         self.first = service.run(*command, seeds=SEEDS, **settings)
@@ -72,6 +73,11 @@ class Incident:
                     end = time.monotonic() + seconds
                 elif line == "step dead\n":
                     until("the server counts as dead", lambda: "dead" in self.first.log())
+                elif line == "step job\n":
+                    job = self.service.run("job", seeds=SEEDS, require_peer="on", **self.settings)
+                    assert job.wait(TIMEOUT) == 0
+                elif line == "step kill\n":
+                    self.second.kill()
                 elif line == "step end\n":
                     time.sleep(max(0, end - time.monotonic()))
                     fault.close()
@@ -122,6 +128,11 @@ def test_group_change_that_does_not_wait_is_queued(service: Service) -> None:
 
 def test_outage_beyond_the_grace_fails_calls_and_gives_a_gap(service: Service) -> None:
     Incident(service, message_grace="2s").run("lossIsReported")
+
+
+def test_client_result_at_level_2_survives_a_gap_but_not_a_departure(service: Service) -> None:
+    incident = Incident(service, defaults="2", secret=os.urandom(24).hex())
+    incident.run("resultsEndOnlyWithTheirServer")
 
 
 def test_slow_client_catches_up_or_reconnects(service: Service) -> None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import os
 import socket
 import sys
@@ -10,16 +11,28 @@ from typing import Any
 from asgiref.sync import async_to_sync
 from channels.generic.websocket import AsyncJsonWebsocketConsumer
 from channels.layers import get_channel_layer
+from channels.routing import ProtocolTypeRouter
 from cluster_gossip import backplanes
+from cluster_gossip.channels import lifespan
 from django.conf import settings
 
-# Jobs do not wait for their messages, so that their exit has to deliver them.
-CONFIG = {"ordered": sys.argv[1] == "serve", "gap_message": {"type": "said", "text": "gap"}}
-settings.configure(
-    CHANNEL_LAYERS={
-        "default": {"BACKEND": "cluster_gossip.channels.GossipChannelLayer", "CONFIG": CONFIG}
-    }
-)
+BACKPLANE = os.getenv("CHAT_BACKPLANE", "")
+OPTIONS = {
+    # Jobs do not wait for their messages, so that their exit has to deliver them.
+    "": {"ordered": sys.argv[1] == "serve"},
+    "recipe": {"defaults": 2, "cluster": "chat", "secret": os.getenv("SECRET_KEY")},
+    "ordered": {"ordered": True},
+}
+if BACKPLANE in OPTIONS:
+    BACKEND = "cluster_gossip.channels.GossipChannelLayer"
+    CONFIG = {**OPTIONS[BACKPLANE], "gap_message": {"type": "said", "text": "gap"}}
+else:
+    BACKEND = "channels_redis.core.RedisChannelLayer"
+    # The client's default timeout of 5 s would end the layer's blocking reads.
+    CONFIG = {"hosts": [{"address": BACKPLANE, "socket_timeout": None}]}
+settings.configure(CHANNEL_LAYERS={"default": {"BACKEND": BACKEND, "CONFIG": CONFIG}})
+# The event loop keeps only weak references to its tasks.
+posts: set[asyncio.Task[None]] = set()
 
 
 class Chat(AsyncJsonWebsocketConsumer):
@@ -31,6 +44,13 @@ class Chat(AsyncJsonWebsocketConsumer):
             await self.said({"text": self.channel_name})
         elif event == "flush":
             await self.said({"text": await backplanes.wait_sent_async()})
+        elif event == "count":
+            await self.said({"text": len(self.channel_layer.get_node().members())})
+        elif event == "post":
+            message = {"type": "said", "text": arguments[1]}
+            task = asyncio.create_task(self.channel_layer.group_send(arguments[0], message))
+            posts.add(task)
+            task.add_done_callback(posts.remove)
         elif event == "join":
             await self.channel_layer.group_add(arguments[0], self.channel_name)
         elif event == "add":
@@ -46,7 +66,25 @@ class Chat(AsyncJsonWebsocketConsumer):
         await self.send_json(["said", message["text"]])
 
 
-if sys.argv[1] == "publish":
+async def job(channel: str | None = None) -> None:
+    layer = get_channel_layer()
+    await layer.group_send("all", {"type": "said", "text": "news"})
+    print("sent", flush=True)
+    if channel:
+        try:
+            await layer.group_discard("room", channel)
+        except TimeoutError:
+            print("refused")
+        else:
+            await layer.group_send("room", {"type": "said", "text": "secret"})
+    if not await backplanes.wait_sent_async():
+        print("unsent")
+    print("done")
+
+
+if sys.argv[1] == "job":
+    asyncio.run(job(*sys.argv[2:]))
+elif sys.argv[1] == "publish":
     send = async_to_sync(get_channel_layer().group_send)
     for number in range(int(sys.argv[3])):
         send(sys.argv[2], {"type": "said", "text": str(number)})
@@ -59,6 +97,9 @@ else:
     import uvicorn
 
     listener = socket.create_server(("127.0.0.1", 0))
+    # asyncio sets this only on its own sockets. Without it, an acknowledgement can take 40 ms.
+    listener.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
     print(listener.getsockname()[1], flush=True)
-    config = uvicorn.Config(Chat.as_asgi(), lifespan="off", log_level="warning")
+    router = ProtocolTypeRouter({"websocket": Chat.as_asgi(), "lifespan": lifespan})
+    config = uvicorn.Config(router, lifespan="on" if BACKPLANE else "off", log_level="warning")
     uvicorn.Server(config).run([listener])

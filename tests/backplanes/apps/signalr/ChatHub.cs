@@ -2,7 +2,9 @@ using System;
 using System.Linq;
 using System.Threading;
 using System.Threading.Tasks;
+using ClusterGossip;
 using Microsoft.AspNetCore.SignalR;
+using Microsoft.Extensions.DependencyInjection;
 
 namespace Chat;
 
@@ -45,6 +47,11 @@ internal class ChatHub : Hub
         Groups.RemoveFromGroupAsync(connection, room);
 
     public Task Say(string room, string text) => Clients.Group(room).SendAsync("said", text);
+
+    public void Post(string room, string text) => _ = Say(room, text);
+
+    public Task Count() => Clients.Caller.SendAsync("said", Context.GetHttpContext()!
+        .RequestServices.GetRequiredKeyedService<Node>("signalr").Members().Count);
 
     public Task Share(byte[] bytes) => Clients.Others.SendAsync("said", new { Content = bytes });
 

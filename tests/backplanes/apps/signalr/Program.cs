@@ -1,6 +1,7 @@
 // The chat application for SignalR. See adapters.py. test_signalr.py also passes --NAME=VALUE.
 using System;
 using System.Globalization;
+using System.IO;
 using System.Linq;
 using Chat;
 using ClusterGossip.SignalR;
@@ -33,8 +34,11 @@ var signalR = builder.Services
         options.MaximumReceiveMessageSize = null;
         options.MaximumParallelInvocationsPerClient = 16;
     });
+bool isRecipe = builder.Configuration["CHAT_BACKPLANE"] == "recipe";
 _ = builder.Configuration["Call"] switch
 {
+    _ when isRecipe => signalR.AddClusterGossipBackplane(
+        settings => (settings.Defaults, settings.Cluster) = (2, "chat")),
     "plain" => signalR.AddClusterGossip(),
     "named" => signalR.AddClusterGossipBackplane(builder.Configuration["CLUSTER_GOSSIP_CLUSTER"]!),
     _ => signalR.AddClusterGossipBackplane(),
@@ -43,7 +47,11 @@ AddOwnNode("after");
 builder.Services.AddOptions<GossipBackplaneOptions>()
     .BindConfiguration("Backplane")
     .Configure(options => options.OnGap = gap => gap.Clients.SendAsync("said", "gap"));
-builder.Services.AddSingleton<IHubProtocol, PascalCaseProtocol>();
+// A second protocol doubles the size of each message between servers.
+if (!isRecipe)
+{
+    builder.Services.AddSingleton<IHubProtocol, PascalCaseProtocol>();
+}
 var app = builder.Build();
 
 if (args is ["publish", string room, string count])
@@ -53,6 +61,27 @@ if (args is ["publish", string room, string count])
     {
         await hub.Clients.Group(room).SendAsync("said", $"{number}");
     }
+    return;
+}
+
+if (args is ["job", .. var connections])
+{
+    var hub = app.Services.GetRequiredService<IHubContext<ChatHub>>();
+    await hub.Clients.Group("all").SendAsync("said", "news");
+    Console.WriteLine("sent");
+    try
+    {
+        foreach (string connection in connections)
+        {
+            await hub.Groups.RemoveFromGroupAsync(connection, "room");
+            await hub.Clients.Group("room").SendAsync("said", "secret");
+        }
+    }
+    catch (Exception error) when (error is TimeoutException or IOException)
+    {
+        Console.WriteLine("refused");
+    }
+    Console.WriteLine("done");
     return;
 }
 
