@@ -144,11 +144,20 @@ bench-grid: ## Sweeps write loads, networks and pauses beside Redis and NATS (LO
 	@$(MAKE) --no-print-directory library
 	benches/servers/grid.py $(OPTIONS) $(LOADS)
 
-bench-incidents: ## Puts Redis, NATS, etcd and this library through outages, pauses and restarts (ROWS=outage-3: only these; OPTIONS=--help).
+ADAPTER_ROWS = $(filter adapter-%,$(ROWS))
+SERVER_ROWS = $(filter-out adapter-%,$(ROWS))
+
+bench-incidents: ## Puts Redis, NATS, etcd, this library and its adapters through outages, pauses and restarts (ROWS=outage-3: only these; OPTIONS=--help; ADAPTER_OPTIONS=--help).
 	@tools/setup.sh bench
 	@$(MAKE) --no-print-directory library
+ifneq ($(if $(ROWS)$(ADAPTER_OPTIONS),$(SERVER_ROWS)$(OPTIONS),all),)
 	bindings/go/repo-go build -C benches/incidents/worker -o $(CURDIR)/build/bench/incident-worker .
-	benches/incidents/run.py $(OPTIONS) $(ROWS)
+	benches/incidents/run.py $(OPTIONS) $(SERVER_ROWS)
+endif
+ifneq ($(if $(ROWS)$(OPTIONS),$(ADAPTER_ROWS)$(ADAPTER_OPTIONS),all),)
+	bindings/csharp/build.sh signalr
+	build/venv-backplanes/bin/python benches/incidents/run_adapters.py $(ADAPTER_OPTIONS) $(ADAPTER_ROWS)
+endif
 
 bench-costs: library ## Measures calls beside unrelated state of two sizes (LIBRARY=FOLDER: with the library there).
 	@mkdir -p build/bench
