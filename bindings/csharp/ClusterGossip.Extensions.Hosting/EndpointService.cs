@@ -72,6 +72,11 @@ namespace ClusterGossip.Extensions.Hosting
         {
             // The node's own check fails until then, which would publish the endpoint as failing.
             await started.Task.WaitAsync(token).ConfigureAwait(false);
+            if (node.IsStopping)
+            {
+                // That check fails again now, and .NET would log an error in a clean shutdown.
+                return false;
+            }
             HealthReport report = await health
                 .CheckHealthAsync(check => check.Tags.Contains("ready"), token)
                 .ConfigureAwait(false);

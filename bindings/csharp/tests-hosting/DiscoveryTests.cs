@@ -87,6 +87,19 @@ namespace ClusterGossip.Tests
             Until("it is healthy", () => node.Get("service:web").Count == 1);
         }
 
+        public async Task StoppingHostLogsNoFailedCheck()
+        {
+            using IHost host = Worker("Defaults=1", it => it.AddGossipService("web", "text"));
+            await host.StartAsync();
+            Until("it is published", () => NodeOf(host).Get("service:web").Count == 1);
+            // At level 1 the checks go on until StopAsync, as they do during a slow withdrawal.
+            host.Services.GetRequiredService<IHostApplicationLifetime>().StopApplication();
+            await Task.Delay(TimeSpan.FromSeconds(2.5));
+            await InTime(host.StopAsync());
+            Check.Equal(Array.Empty<string>(),
+                Logged.Select(line => line.Text).Where(text => text.Contains("Unhealthy")));
+        }
+
         public Task EndpointIsWithdrawnBeforeTheServerStops() => WithdrawsFirst("Defaults=2");
 
         public Task EndpointIsWithdrawnFirstAtLevel1Too() => WithdrawsFirst("Defaults=1");
