@@ -40,8 +40,9 @@ namespace ClusterGossip.Extensions.Hosting
         protected override async Task ExecuteAsync(CancellationToken stoppingToken)
         {
             ILeaderElection? elections = node.FindFor<ILeaderElection>(serviceType.Name);
-            if (!CallsLifecycleMethods
-                && typeof(IHostedLifecycleService).IsAssignableFrom(serviceType))
+            // In this order, because reading the level runs the application's settings callbacks.
+            if (typeof(IHostedLifecycleService).IsAssignableFrom(serviceType)
+                && !CallsLifecycleMethods)
             {
                 node.Log.LifecycleSkipped(serviceType.Name);
             }
@@ -54,7 +55,8 @@ namespace ClusterGossip.Extensions.Hosting
             CancellationToken signal = node.IsLevel2
                 ? services.GetService<IHostApplicationLifetime>()?.ApplicationStopping ?? default
                 : default;
-            using var stop = CancellationTokenSource.CreateLinkedTokenSource(stoppingToken, signal);
+            // Never disposed of, because a fake election may return and still use the token.
+            var stop = CancellationTokenSource.CreateLinkedTokenSource(stoppingToken, signal);
             try
             {
                 await elections.RunAsLeaderAsync(election, RunTermAsync, options, stop.Token)

@@ -132,6 +132,28 @@ namespace ClusterGossip.Tests
             await host.StopAsync();
         }
 
+        public async Task StopCancelsTheTokenOfAFakeElectionThatHasReturned()
+        {
+            ILeaderElection fake = DispatchProxy.Create<ILeaderElection, TokenRecorder>();
+            using IHost host = Build(
+                "'Enabled': false", builder => AddJob(builder.Services).AddSingleton(fake));
+            await host.StartAsync();
+            TokenRecorder recorder = (TokenRecorder)fake;
+            Until("it campaigns", () => recorder.Token.CanBeCanceled);
+            await InTime(host.StopAsync());
+            Check.True(recorder.Token.IsCancellationRequested, "the token is canceled");
+        }
+
+        public async Task LeaderServiceOfADisabledNodeReadsNoSettings()
+        {
+            using IHost host = Build("'Enabled': false", builder =>
+                AddJob(builder.Services.AddClusterGossip(_ => steps.Enqueue("callback"))));
+            await host.StartAsync();
+            AwaitLine("NotStarted", nameof(Job));
+            await InTime(host.StopAsync());
+            Check.Equal(Array.Empty<string>(), steps);
+        }
+
         private IHost BuildStaged(Action<LeaderJobOptions> configure) => Build("'Isolated': true",
             it => it.Services.AddSingleton(steps).AddLeaderService<Staged>("job", options =>
             {
@@ -156,6 +178,18 @@ namespace ClusterGossip.Tests
         {
             protected override object Invoke(MethodInfo targetMethod, object[] args) =>
                 throw new NotSupportedException(targetMethod.Name);
+        }
+
+        /// <summary>Like a mock, it keeps the last argument and returns at once.</summary>
+        public class TokenRecorder : DispatchProxy
+        {
+            internal CancellationToken Token { get; private set; }
+
+            protected override object Invoke(MethodInfo targetMethod, object[] args)
+            {
+                Token = (CancellationToken)args[^1];
+                return Task.CompletedTask;
+            }
         }
 
         /// <summary>Fails in its third and fourth steps.</summary>
