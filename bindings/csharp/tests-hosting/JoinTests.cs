@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Concurrent;
+using System.Diagnostics.CodeAnalysis;
 using System.IO;
 using System.Linq;
 using System.Threading;
@@ -182,6 +183,7 @@ namespace ClusterGossip.Tests
             Check.Contains("ignores CLUSTER_GOSSIP_SECRET", error.Text);
         }
 
+        [SuppressMessage("Performance", "CA1822", Justification = "Tests are instance methods.")]
         public void PackageDoesNotReferenceAspNetCoreOrTheHost()
         {
             string project = File.ReadAllText(Path.Combine(Root, "bindings", "csharp",
