@@ -157,7 +157,7 @@ pub const CHANGES: &[Change] = &[
     level_2(
         Behavior::SkippedSlowReceiver,
         [
-            "A receiver of an adapter's ordered send is 250 ms behind",
+            "A receiver of an adapter's ordered send has held up sends for 250 ms",
             "The send waits for it",
             "The send skips it",
         ],

@@ -58,9 +58,14 @@ impl Congestion {
         if self.rtt_min == Duration::MAX { Duration::ZERO } else { self.rtt_min }
     }
 
-    /// Whether packets wait in a queue, for longer than jitter and timers explain.
+    /// The longest round trip that jitter and timers explain, once the RTT is measured.
+    pub(super) fn rtt_limit(&self) -> Option<Duration> {
+        (self.rtt_min != Duration::MAX).then(|| HOP_MIN + self.rtt_min * 3 / 2)
+    }
+
+    /// Whether packets wait in a queue.
     fn has_queue(&self) -> bool {
-        self.rtt().saturating_sub(HOP_MIN) * 2 / 3 > self.rtt_min
+        self.rtt_limit().is_some_and(|limit| self.rtt() > limit)
     }
 
     /// Notes a datagram that the receiver acknowledges without delay.

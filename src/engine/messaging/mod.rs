@@ -278,7 +278,7 @@ impl Messaging {
             progress.flushed = progress.flushed.min(acknowledged);
             if lane.is_responsive(cx, life) {
                 progress.delivered = progress.delivered.min(acknowledged);
-                if !(skips_slow && lane.is_behind(cx, life)) {
+                if !(skips_slow && lane.is_bottleneck(cx, life)) {
                     progress.awaited.push((life, acknowledged));
                 }
             }

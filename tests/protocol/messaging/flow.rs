@@ -1,6 +1,7 @@
 //! Flow control: ordered sends, slow links, and senders that share a receiver.
 
 use std::net::SocketAddr;
+use std::time::Duration;
 
 use cluster_gossip::{Status, To};
 use gossip_sim::checks::messages::ORDERED;
@@ -66,6 +67,36 @@ fn ordered_send_waits_for_its_own_receivers_and_at_level_2_for_none_that_is_behi
         assert_eq!(store.is_ordered(ticket, &[slow]), level == 2);
         test.expect(3);
     }
+}
+
+/// Awaits each send of a feed for 4 s. Returns the number of sends, and of those that skipped.
+fn await_feed(test: &mut Test, size: usize, interval: Duration) -> (u32, u32) {
+    let store = test.world.nodes[0].store.clone();
+    let (start, audience) = (test.world.now, store.audience(ORDERED));
+    let (mut sends, mut skips) = (0, 0);
+    while test.world.now < start + 4 * SECOND {
+        assert!(test.send(To::All, size).is_ok());
+        let ticket = test.request_acknowledgements();
+        assert!(test.world.run_until(5 * SECOND, MS, |_| store.is_ordered(ticket, &audience)));
+        (sends, skips) = (sends + 1, skips + u32::from(!store.is_delivered(ticket)));
+        test.run((start + interval * sends).since(test.world.now));
+    }
+    (sends, skips)
+}
+
+#[test]
+fn slow_link_does_not_throttle_a_sender_that_awaits_each_send_at_level_2() {
+    let mut world = deployment(0);
+    world.base.defaults = 2;
+    let mut test = Test::in_world(0, world, 2);
+    assert_eq!(await_feed(&mut test, 6000, 20 * MS), (200, 0));
+    // Each message takes 50 ms, which is too short to count as falling behind.
+    test.world.net.uplink = Some(Uplink { rate: 125_000.0, queue: 100 * MS });
+    assert_eq!(await_feed(&mut test, 6000, 200 * MS), (20, 0), "the link is mostly idle");
+    assert_eq!(await_feed(&mut test, 6000, 20 * MS).0, 200);
+    test.world.net.uplink = None;
+    test.expect(420);
+    assert_eq!(await_feed(&mut test, 6000, 20 * MS), (200, 0));
 }
 
 #[test]
