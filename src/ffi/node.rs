@@ -91,11 +91,12 @@ pub const GOSSIP_WAIT_SEND_ROOM: i32 = 11;
 /// so it precedes later messages of any member. A receiver that is silent for 250 ms is skipped.
 pub const GOSSIP_WAIT_DELIVERED: i32 = 12;
 /// Value of `wait`: like GOSSIP_WAIT_DELIVERED, but only for the listeners of the topic `name`.
-/// With defaults=2, it also skips a receiver that is 250 ms behind, such as one on a slow link.
+/// With defaults=2, it also skips a receiver that has held up sends for 250 ms, as on a slow link.
 pub const GOSSIP_WAIT_ORDERED: i32 = 13;
 /// Value of `wait`: the messages sent before the watch began no longer depend on this node. It ends
 /// with GOSSIP_ERR_NOT_FOUND if they are dropped for a member that may still run. With `number` 0,
-/// it also ends so if only unreachable members lack them; otherwise it waits for their return.
+/// it also ends so after an earlier loss that no wait has reported, and if only unreachable members
+/// lack the messages. Otherwise it waits for the return of those members.
 pub const GOSSIP_WAIT_RECEIVED: i32 = 14;
 
 /// The goal that one of `GOSSIP_WAIT_*` names.

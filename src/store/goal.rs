@@ -67,10 +67,13 @@ impl Goal {
             }
             Goal::Delivered => store.is_delivered(messages()),
             Goal::Ordered => store.is_ordered(messages(), &watch.audience),
-            Goal::Received { may_wait } => match store.is_received(messages(), may_wait) {
-                Ok(is_received) => is_received,
-                Err(error) => return Some(Err(error)),
-            },
+            Goal::Received { may_wait } => {
+                let losses = *watch.past_losses.get_or_init(|| store.past_losses(may_wait));
+                match store.is_received(messages(), losses, may_wait) {
+                    Ok(is_received) => is_received,
+                    Err(error) => return Some(Err(error)),
+                }
+            }
             Goal::SendRoom(bytes) => {
                 let has_room = store.is_synced()
                     && store.check_peer().is_ok()
@@ -103,6 +106,7 @@ pub(crate) struct GoalWatch {
     pub(crate) goal: Goal,
     /// Identifies the save or announcement that the wait needs, once it is requested.
     ticket: OnceLock<u64>,
+    past_losses: OnceLock<u64>,
     audience: Vec<LifeId>,
     result: OnceLock<Result<()>>,
 }
@@ -115,13 +119,16 @@ impl GoalWatch {
 
     /// The same for a goal that concerns only some members.
     pub(crate) fn with_audience(goal: Goal, audience: Vec<LifeId>) -> Arc<GoalWatch> {
-        Arc::new(GoalWatch { goal, ticket: OnceLock::new(), audience, result: OnceLock::new() })
+        let (ticket, past_losses, result) = Default::default();
+        Arc::new(GoalWatch { goal, ticket, past_losses, audience, result })
     }
 
     /// The result; `None` while the goal can still be reached.
     pub(crate) fn look(&self, store: &Store) -> Option<Result<()>> {
-        if let Some(result) = self.goal.look(store, self) {
-            // Fails if there is an earlier result.
+        if self.result.get().is_none()
+            && let Some(result) = self.goal.look(store, self)
+        {
+            // Fails if another thread was faster.
             let _ = self.result.set(result);
         }
         self.result.get().cloned()

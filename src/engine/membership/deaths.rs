@@ -10,6 +10,7 @@
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use crate::engine::context::Context;
 use crate::engine::effects::Effect;
@@ -18,6 +19,7 @@ use crate::engine::log::Known;
 use crate::engine::members::departed::DepartedRole;
 use crate::engine::membership::{inform, merge, removal};
 use crate::model::{Cause, Claim, JoinStage, LifeId, MemberStatus};
+use crate::time::Time;
 use crate::wire::frame::{Record, kind};
 
 /// Maximum number of deaths in a list: a few packets.
@@ -39,10 +41,14 @@ pub(in crate::engine) fn remind_newcomer(cx: &mut Context, life: LifeId) {
     let grace = cx.settings.message_grace;
     let newcomer = cx.members.claim(life).filter(|claim| claim.stage != JoinStage::Synced);
     let Some(to) = newcomer.filter(|_| !grace.is_zero()).map(Claim::target) else { return };
-    let is_in_grace = |claim: &&Claim| claim.is_cut_off() && cx.now < claim.since + grace;
-    let deaths = latest(witnessed(cx).chain(reported(cx)).filter(is_in_grace));
+    let deaths = witnessed(cx).chain(reported(cx));
+    let deaths = latest(deaths.filter(|claim| is_in_grace(claim, cx.now, grace)));
     let records = deaths.map(|claim| claim.to_record(cx.now)).collect();
     inform::send_in_packets(cx, to, kind::DEATHS, records);
+}
+
+fn is_in_grace(claim: &Claim, now: Time, grace: Duration) -> bool {
+    claim.is_cut_off() && now < claim.since + grace
 }
 
 /// The latest claim about a node, even if only `DEATHS` has mentioned it.
@@ -99,7 +105,9 @@ pub(in crate::engine) fn on_deaths(cx: &mut Context, records: &[Record]) {
         if history.iter().all(|claim| claim.nonce != record.nonce) {
             history.extend(Claim::from_record(record, &cx.store.contacts, cx.now));
             cx.effects.push(Effect::DeathLearned(record.nonce));
-            history.sort_by_key(|claim| Reverse(claim.since));
+            // A mass crash must not displace a member that this node keeps messages for.
+            let (now, grace) = (cx.now, cx.settings.message_grace);
+            history.sort_by_key(|claim| Reverse((is_in_grace(claim, now, grace), claim.since)));
             let older = history.split_off(history.len().min(DEATHS_MAX));
             // `reported_leave` needs a leave for as long as the member is listed as present.
             history.extend(older.into_iter().filter(|claim| {

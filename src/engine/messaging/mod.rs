@@ -96,6 +96,7 @@ impl Messaging {
 
     pub(crate) fn on_added(&mut self, cx: &Context, life: LifeId, was_dead: bool) {
         self.reunions.on_added(cx.now, life, was_dead);
+        self.reunions.end_graces_at_address_of(cx, &mut self.lanes, life);
         self.late_topics.on_added(cx, life);
         self.merges.on_added(cx, life);
         self.unmet.on_added(cx.now, life);

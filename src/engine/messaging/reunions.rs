@@ -116,6 +116,23 @@ impl Reunions {
         }
     }
 
+    /// A dead member cannot return once another member has its address. It may stay in the member
+    /// table for the sake of its journals.
+    pub(super) fn end_graces_at_address_of(
+        &mut self,
+        cx: &Context,
+        lanes: &mut Lanes,
+        new: LifeId,
+    ) {
+        let address = |life| cx.members.claim(life).map(|claim| claim.address);
+        let replaced =
+            self.kept.keys().filter(|old| **old != new && address(**old) == address(new));
+        for life in replaced.copied().collect::<Vec<_>>() {
+            self.give_up(cx, lanes, life, false);
+            cx.store.abandon_requests_to(life);
+        }
+    }
+
     pub(super) fn note_exit(&mut self, cx: &Context, life: LifeId) {
         let exit = cx.members.claim(life).filter(|claim| claim.has_exited());
         self.turnover = self.turnover.max(exit.map(|claim| claim.since));

@@ -42,13 +42,20 @@ impl Store {
         self.messages.buffer.receipts.is_ordered(ticket, audience) || self.is_sent(ticket)
     }
 
+    /// The losses that a new wait for [`Store::is_received`] ignores. A flush ignores only those
+    /// that a wait has reported, so that a job learns of each loss once. A wait with `may_wait` is
+    /// about the latest message, and ignores all.
+    pub fn past_losses(&self, may_wait: bool) -> u64 {
+        self.messages.buffer.receipts.past_losses(may_wait)
+    }
+
     /// Whether the messages of this ticket no longer depend on this node.
     ///
     /// # Errors
     /// `NotFound`: messages were dropped, or wait for an unreachable member and `may_wait` is off.
-    pub fn is_received(&self, ticket: u64, may_wait: bool) -> Result<bool> {
+    pub fn is_received(&self, ticket: u64, past_losses: u64, may_wait: bool) -> Result<bool> {
         let buffer = &self.messages.buffer;
-        let text = match buffer.receipts.receipt(ticket, buffer.used() == 0) {
+        let text = match buffer.receipts.receipt(ticket, past_losses, buffer.used() == 0) {
             Receipt::Received => return Ok(true),
             Receipt::Lost => "messages for an unreachable or slow member were dropped".to_owned(),
             Receipt::Kept(life) if !may_wait => {

@@ -34,8 +34,9 @@ impl Progress {
 struct State {
     /// The last report. Its `flushed` and `delivered` never fall, although a receiver may return.
     progress: Progress,
-    /// The highest ticket that had been requested when messages were last dropped.
-    lost: u64,
+    /// How often messages have been dropped, and how many of these losses a wait has reported.
+    losses: u64,
+    reported: u64,
 }
 
 /// What has become of the messages of a ticket.
@@ -85,7 +86,13 @@ impl Receipts {
 
     /// Call it before dropping the messages for a member that may still run.
     pub(crate) fn note_loss(&self) {
-        self.state.lock().lost = self.requested.load(SeqCst);
+        self.state.lock().losses += 1;
+    }
+
+    /// The number of losses that a new wait ignores.
+    pub(crate) fn past_losses(&self, may_wait: bool) -> u64 {
+        let state = self.state.lock();
+        if may_wait { state.losses } else { state.reported }
     }
 
     pub(super) fn is_flushed(&self, ticket: u64) -> bool {
@@ -104,10 +111,13 @@ impl Receipts {
     }
 
     /// `is_idle`: the send buffer was empty just before this call.
-    pub(super) fn receipt(&self, ticket: u64, is_idle: bool) -> Receipt {
-        let state = self.state.lock();
+    pub(super) fn receipt(&self, ticket: u64, past_losses: u64, is_idle: bool) -> Receipt {
+        let mut state = self.state.lock();
+        if state.losses > past_losses {
+            state.reported = state.losses;
+            return Receipt::Lost;
+        }
         match state.progress.kept {
-            _ if (1..=state.lost).contains(&ticket) => Receipt::Lost,
             _ if is_idle || self.received.load(SeqCst) >= ticket => Receipt::Received,
             Some((life, at)) if at < ticket && self.is_flushed(ticket) => Receipt::Kept(life),
             _ => Receipt::Pending,

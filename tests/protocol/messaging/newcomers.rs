@@ -41,7 +41,8 @@ impl Test {
     }
 
     fn receipt(&self, node: usize, ticket: u64, may_wait: bool) -> Result<bool, Status> {
-        self.world.nodes[node].store.is_received(ticket, may_wait).map_err(|error| error.status())
+        let store = &self.world.nodes[node].store;
+        store.is_received(ticket, store.past_losses(may_wait), may_wait).map_err(|it| it.status())
     }
 
     fn heal(&mut self) {
@@ -77,19 +78,68 @@ fn newcomer_keeps_its_broadcasts_for_a_member_that_died_earlier() {
 }
 
 #[test]
-fn kept_broadcast_is_reported_as_lost_when_the_grace_ends() {
+fn kept_broadcast_is_reported_as_lost_once_when_the_grace_ends() {
     let mut test = outage(0, 2);
     until_dead(&mut test.world, 0, "m3");
     let newcomer = test.start_synced("newcomer", &[0]);
-    let ticket = test.broadcast_from(newcomer);
+    test.apps.send(&mut test.world, newcomer, To::Others, 8).unwrap();
     test.run(GRACE + 2 * SECOND);
-    assert_eq!(test.receipt(newcomer, ticket, true), Err(Status::NotFound));
     assert_eq!(test.count(newcomer, "message_send_buffer_bytes"), 0);
     let ticket = test.broadcast_from(newcomer);
     test.run(SECOND);
+    assert_eq!(test.receipt(newcomer, ticket, true), Ok(true), "the last message has arrived");
+    assert_eq!(test.receipt(newcomer, ticket, false), Err(Status::NotFound));
     assert_eq!(test.receipt(newcomer, ticket, false), Ok(true));
     test.heal();
     assert!(test.count(3, "message_gaps") > 0);
+}
+
+#[test]
+fn open_wait_fails_when_the_grace_ends() {
+    let mut test = outage(0, 2);
+    until_dead(&mut test.world, 0, "m3");
+    let ticket = test.broadcast_from(0);
+    let store = test.world.nodes[0].store.clone();
+    let past_losses = store.past_losses(true);
+    test.run(GRACE + 2 * SECOND);
+    assert!(store.is_received(ticket, past_losses, true).is_err());
+    assert_eq!(test.receipt(0, ticket, false), Ok(true), "that wait has reported the loss");
+}
+
+#[test]
+fn mass_crash_does_not_hide_an_unreachable_member_from_a_newcomer() {
+    let mut test = outage(0, 2);
+    test.world.heal();
+    let jobs: Vec<usize> = (0..36).map(|n| test.start_synced(&format!("job{n}"), &[0])).collect();
+    test.run(5 * SECOND);
+    test.world.partition(&[3]);
+    until_dead(&mut test.world, 0, "m3");
+    test.run(5 * SECOND);
+    jobs.iter().for_each(|job| test.world.kill(*job));
+    test.run(30 * SECOND);
+    let newcomer = test.start_synced("newcomer", &[0]);
+    let ticket = test.broadcast_from(newcomer);
+    test.run(5 * SECOND);
+    assert_eq!(test.receipt(newcomer, ticket, false), Err(Status::NotFound));
+}
+
+#[test]
+fn grace_of_a_journal_publisher_ends_when_its_address_is_reused() {
+    let mut test = outage(0, 1);
+    test.world.heal();
+    test.world.append(3, 10, 8).unwrap();
+    test.run(SECOND);
+    test.world.partition(&[3]);
+    until_dead(&mut test.world, 0, "m3");
+    let (dead, address) = (test.world.nodes[3].nonce, Some(test.world.nodes[3].address));
+    assert!(test.world.nodes[0].store.members.is_in_grace(dead));
+    test.world.kill(3);
+    let seeds = vec![test.world.nodes[0].address.to_string()];
+    let start = Start { id: "rebooted".to_owned(), seeds, address, ..Start::default() };
+    let rebooted = test.world.spawn(start, |_| ());
+    test.until_synced(rebooted);
+    let members = &test.world.nodes[0].store.members;
+    assert!(members.get(dead).is_some() && !members.is_in_grace(dead));
 }
 
 #[test]

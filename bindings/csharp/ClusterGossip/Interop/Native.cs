@@ -118,16 +118,17 @@ namespace ClusterGossip.Interop
 
         /// <summary>
         /// Value of `wait`: like GOSSIP_WAIT_DELIVERED, but only for the listeners of the topic
-        /// `name`. With defaults=2, it also skips a receiver that is 250 ms behind, such as one on
-        /// a slow link.
+        /// `name`. With defaults=2, it also skips a receiver that has held up sends for 250 ms, as
+        /// on a slow link.
         /// </summary>
         internal const int WaitOrdered = 13;
 
         /// <summary>
         /// Value of `wait`: the messages sent before the watch began no longer depend on this node.
         /// It ends with GOSSIP_ERR_NOT_FOUND if they are dropped for a member that may still run.
-        /// With `number` 0, it also ends so if only unreachable members lack them; otherwise it
-        /// waits for their return.
+        /// With `number` 0, it also ends so after an earlier loss that no wait has reported, and if
+        /// only unreachable members lack the messages. Otherwise it waits for the return of those
+        /// members.
         /// </summary>
         internal const int WaitReceived = 14;
 

@@ -95,8 +95,10 @@ class Backplane {
         this.hasDropped = this.hasChangedRooms = false;
         try {
             // A job's exit would lose a room change, so it waits for unreachable servers to return.
-            const mayWait = mayLoseChange && (0, config_1.hasJoinDefaults)(this.node.handle);
-            await (0, wait_1.waitFor)(this.node.handle, constants_1.WAIT_RECEIVED, Number(mayWait), { timeout });
+            if (mayLoseChange && (0, config_1.hasJoinDefaults)(this.node.handle)) {
+                await (0, wait_1.waitFor)(this.node.handle, constants_1.WAIT_RECEIVED, 1, { timeout });
+            }
+            await (0, wait_1.waitFor)(this.node.handle, constants_1.WAIT_RECEIVED, 0, { timeout });
             return isComplete;
         }
         catch (error) {

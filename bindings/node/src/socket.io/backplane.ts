@@ -103,8 +103,10 @@ export class Backplane {
     this.hasDropped = this.hasChangedRooms = false;
     try {
       // A job's exit would lose a room change, so it waits for unreachable servers to return.
-      const mayWait = mayLoseChange && hasJoinDefaults(this.node.handle);
-      await waitFor(this.node.handle, WAIT_RECEIVED, Number(mayWait), { timeout });
+      if (mayLoseChange && hasJoinDefaults(this.node.handle)) {
+        await waitFor(this.node.handle, WAIT_RECEIVED, 1, { timeout });
+      }
+      await waitFor(this.node.handle, WAIT_RECEIVED, 0, { timeout });
       return isComplete;
     } catch (error) {
       if (!(error instanceof GossipError)) throw error;
