@@ -13,6 +13,7 @@ import pytest
 import recipe_incidents as incidents
 from recipes import RECIPES, Site
 from support.waiting import until
+from users import CallError
 
 T = TypeVar("T")
 
@@ -84,6 +85,32 @@ def test_calls_between_healthy_clients_overtake_a_slow_host(site: Site) -> None:
         assert not slow.heard(feed[-1])
     until("the slow client catches up", lambda: all(map(slow.heard, feed + chat)))
     assert not incidents.count_gaps(servers)
+
+
+def test_feed_that_awaits_its_sends_overtakes_a_slow_host(site: Site) -> None:
+    sender, receiver, slow = (server.user for server in site.serve_all())
+    feed = [f"feed-{number}" for number in range(400)]
+    # Each message needs 50 ms on this link, so a sender that waited would never get ahead.
+    with site.slow_link(3, mbit=1):
+        for word in feed:
+            sender.call("say", "all", incidents.padded(word, 6000))
+        until("the healthy client has the feed", lambda: receiver.heard(feed[-1]))
+        assert not slow.heard(feed[-100])
+    until("the slow client catches up", lambda: all(map(slow.heard, feed)))
+
+
+def test_failed_client_result_of_a_new_server_invokes_no_client(tmp_path: Path) -> None:
+    with logged_site("signalr", tmp_path) as site:
+        servers = site.serve_all()
+        user = servers[-1].user
+        identity = site.identify(user)
+        with incidents.outage(site, servers):
+            caller = site.serve(1).user
+            with pytest.raises(CallError):
+                caller.call("ask", identity, 20_000)
+            caller.call("say", "all", "later")
+        until("the kept message arrives", lambda: user.heard("later"))
+        assert not user.heard("20"), "the client has received the question"
 
 
 def test_server_that_starts_during_an_outage_reaches_the_cut_off_client(tmp_path: Path) -> None:

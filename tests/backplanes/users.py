@@ -24,7 +24,7 @@ class User:
         self._latest = ""
         threading.Thread(target=self._read, daemon=True).start()
 
-    def call(self, event: str, *arguments: str) -> None:
+    def call(self, event: str, *arguments: str | int) -> None:
         try:
             self._client.write(event, *arguments)
         except ConnectionClosed as error:

@@ -98,11 +98,12 @@ internal sealed class Backplane(
     }
 
     /// <summary>Like <see cref="SendAsync"/>, but skips a server that is gone.</summary>
-    internal async Task SendIfExpectedAsync(Envelope envelope, string? to)
+    internal async Task SendIfExpectedAsync(
+        Envelope envelope, string? to, CancellationToken token = default)
     {
         try
         {
-            await SendAsync(envelope, to, default).ConfigureAwait(false);
+            await SendAsync(envelope, to, token).ConfigureAwait(false);
         }
         catch (GossipNotFoundException)
         {

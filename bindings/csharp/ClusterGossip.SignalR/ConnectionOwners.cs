@@ -112,7 +112,12 @@ internal sealed class ConnectionOwners(Backplane backplane, bool waitsForUnreach
             long loss = Math.Max(losses.GetValueOrDefault(server), losses.GetValueOrDefault(""));
             return isOwner == false || loss < start ? isOwner == true : throw Lost(server);
         }
-        await backplane.SendAsync(command, null, token).ConfigureAwait(false);
+        // A broadcast is also kept for servers that this process has never met. Such a server would
+        // invoke its client after the caller has been told that the connection does not exist.
+        Task SendAsync(string? to) => backplane.SendIfExpectedAsync(command, to, token);
+        await (command.Command == Command.Invoke
+            ? Task.WhenAll(backplane.ExpectedServers().Select(SendAsync))
+            : SendAsync(null)).ConfigureAwait(false);
         return await FindAsync(ConfirmAsync, token).ConfigureAwait(false);
     }
 

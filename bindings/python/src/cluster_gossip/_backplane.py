@@ -51,7 +51,11 @@ class Backplane:
 
     @takes_secrets
     def __init__(
-        self, node: Node | None, settings: Mapping[str, Any], ordered: bool, write_only: bool = False
+        self,
+        node: Node | None,
+        settings: Mapping[str, Any],
+        ordered: bool,
+        write_only: bool = False,
     ) -> None:
         # A string such as "false" from an environment variable would count as true.
         if ordered is not UNSET and not isinstance(ordered, bool):
@@ -71,8 +75,9 @@ class Backplane:
             )
         self._is_level_2 = _is_level_2(node, settings)
         self.is_ordered = self._is_level_2 if ordered is UNSET else ordered
-        if write_only and self._is_level_2 and not os.getenv("CLUSTER_GOSSIP_REQUIRE_PEER"):
-            settings = {"require_peer": True, **settings}
+        self._requires_peer = (
+            write_only and self._is_level_2 and not os.getenv("CLUSTER_GOSSIP_REQUIRE_PEER")
+        )
         self._node = node
         self._settings = {"backplane": True, **settings} if node is None else None
         if node is not None:
@@ -85,7 +90,11 @@ class Backplane:
     def node(self) -> Node:
         # A node also counts as closed in a forked child.
         if self._settings is not None and (self._node is None or self._node.closed):
-            self._node = _open(self._settings)
+            settings = self._settings
+            # An emitter inside a server uses the server's node, which may have the only port.
+            if self._requires_peer and not _is_open(settings):
+                settings = {"require_peer": True, **settings}
+            self._node = _open(settings)
         assert self._node is not None
         return self._node
 
@@ -168,11 +177,28 @@ class Backplane:
         with suppress(*_HAS_STOPPED):
             await goal(self._node, _constants.WAIT_ORDERED, topic=topic).wait_once_async(None)
 
-    def watch_change(self) -> Watch | None:
-        """Returns what a job awaits after a group change, which its exit would otherwise lose."""
-        if self._is_level_2 and self.node().setting("require_peer") == "on":
-            return goal(self.node(), _constants.WAIT_RECEIVED, 1)
-        return None
+    def wait_change(self) -> None:
+        """Keeps a job running after a group change, which its exit would otherwise lose."""
+        if self._is_job():
+            with _unconfirmed_change():
+                goal(self.node(), _constants.WAIT_RECEIVED, 1).wait_once(TIMEOUT)
+
+    async def wait_change_async(self) -> None:
+        if self._is_job():
+            with _unconfirmed_change():
+                await goal(self.node(), _constants.WAIT_RECEIVED, 1).wait_once_async(TIMEOUT)
+
+    def _is_job(self) -> bool:
+        return self._is_level_2 and self.node().setting("require_peer") == "on"
+
+
+@contextmanager
+def _unconfirmed_change() -> Iterator[None]:
+    try:
+        yield
+    except errors.TimeoutError as error:
+        text = "only the reachable workers have applied the change, so repeat it later: "
+        raise errors.make(error.status, text + error.message) from None
 
 
 def _wait_green(node: Node, watch: Watch) -> None:
@@ -190,6 +216,12 @@ def _is_level_2(node: Node | None, settings: Mapping[str, Any]) -> bool:
     given = settings.get("defaults") or os.getenv("CLUSTER_GOSSIP_DEFAULTS", "")
     level = str(given if node is None else node.setting("defaults")).strip()
     return level.isdecimal() and int(level) >= _constants.JOIN_DEFAULTS
+
+
+@takes_secrets
+def _is_open(settings: Mapping[str, Any]) -> bool:
+    node = _nodes.get(frozenset(encode(settings)))
+    return node is not None and not node.closed
 
 
 @takes_secrets

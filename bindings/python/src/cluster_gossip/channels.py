@@ -232,8 +232,7 @@ class GossipChannelLayer(BaseChannelLayer):  # type: ignore[misc]
             pass
         except errors.TimeoutError as error:
             logger.warning("channel %r did not confirm a change of %r: %s", channel, group, error)
-        if watch := self._backplane.watch_change():
-            await watch.wait_once_async(TIMEOUT)
+        await self._backplane.wait_change_async()
         listeners = router.node.listeners_with_grace
         if is_added and set(listeners(topic)) - set(listeners(router.topic("g", group))):
             # Nobody queues the group's messages for the owner until it has applied the change.

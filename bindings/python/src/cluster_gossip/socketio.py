@@ -177,8 +177,8 @@ class GossipManager(_Manager, PubSubManager):  # type: ignore[misc]
         self._backplane.send(self._topic, _socketio_codec.encode(self.json, data))
         if self._ordered:
             self._backplane.wait_ordered(self._topic)
-        if data.get("method") in _ROOM_CHANGES and (watch := self._backplane.watch_change()):
-            watch.wait_once(TIMEOUT)
+        if data.get("method") in _ROOM_CHANGES:
+            self._backplane.wait_change()
 
     def _handle_emit(self, message: dict[str, Any]) -> None:
         if backlog := self._backlog_ahead_of(_green.current_runner()):
@@ -251,8 +251,8 @@ class AsyncGossipManager(_Manager, AsyncPubSubManager):  # type: ignore[misc]
         await self._backplane.send_async(self._topic, _socketio_codec.encode(self.json, data))
         if self._ordered:
             await self._backplane.wait_ordered_async(self._topic)
-        if data.get("method") in _ROOM_CHANGES and (watch := self._backplane.watch_change()):
-            await watch.wait_once_async(TIMEOUT)
+        if data.get("method") in _ROOM_CHANGES:
+            await self._backplane.wait_change_async()
         # Sending rarely waits, so a loop of emits would otherwise starve the other tasks.
         await asyncio.sleep(0)
 
