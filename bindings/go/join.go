@@ -72,7 +72,7 @@ func (n *Node) withdraw() {
 func (n *Node) endServices() {
 	// A zero Node has no services.
 	if n.stopServing != nil {
-		n.stopServing()
+		(*n.stopServing)()
 	}
 }
 

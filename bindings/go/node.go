@@ -28,8 +28,9 @@ type Node struct {
 	queues  *requestQueues
 	cleanup runtime.Cleanup
 	// Done once the node withdraws its endpoints.
-	serving     context.Context
-	stopServing context.CancelFunc
+	serving context.Context
+	// A pointer, because a function would make Node incomparable.
+	stopServing *context.CancelFunc
 }
 
 // ---- this node

@@ -131,7 +131,8 @@ func adopt(id nodeID) (*Node, error) {
 		return nil, err
 	}
 	n.member = self.ID
-	n.serving, n.stopServing = context.WithCancel(context.Background())
+	serving, stopServing := context.WithCancel(context.Background())
+	n.serving, n.stopServing = serving, &stopServing
 	n.cleanup = runtime.AddCleanup(n, nodeID.abandon, n.id)
 	runtime.AddCleanup(n, (*requestQueues).close, n.queues)
 	return n, nil
