@@ -39,6 +39,11 @@ def test_griffe_finds_no_break(old):
         # No program can name a private default, such as a mark for a missing argument.
         is_default = found.kind == griffe.BreakageKind.PARAMETER_CHANGED_DEFAULT
         is_private = is_default and str(found.old_value.default).startswith("_")
+        # griffe compares source text, so it also reports a constant that equals the old literal.
+        if is_default and not is_private and isinstance(found.new_value.default, griffe.ExprName):
+            binding()
+            constant = pkgutil.resolve_name(found.new_value.default.canonical_path)
+            return repr(constant) != str(found.old_value.default)
         return not is_private and found.obj.name != "__version__"
 
     breaks = [each.explain() for each in griffe.find_breaking_changes(before, now) if counts(each)]
