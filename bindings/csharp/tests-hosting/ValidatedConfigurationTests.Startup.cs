@@ -40,16 +40,19 @@ namespace ClusterGossip.Tests
 
         public void PrefixAloneBindsAgainIfTheValuesChangeMeanwhile()
         {
-            Action meanwhile = null;
+            // The host also binds in the background, which must not take the action.
+            using var meanwhile = new ThreadLocal<Action>();
             using IHost host = CheckingStartupOptions(builder => builder.Services
                 .AddOptions<Outlet>().Configure<IConfiguration>((outlet, all) =>
                 {
                     outlet.Limit = all.GetValue<int>("Outlet:Limit");
-                    Interlocked.Exchange(ref meanwhile, null)?.Invoke();
+                    Action action = meanwhile.Value;
+                    meanwhile.Value = null;
+                    action?.Invoke();
                     outlet.Copy = all.GetValue<int>("Outlet:Limit");
                 }).ValidateOnStart());
             host.Start();
-            meanwhile = () => Task.Run(() => Share(host, "Outlet:Limit", 5)).Wait();
+            meanwhile.Value = () => Task.Run(() => Share(host, "Outlet:Limit", 5)).Wait();
             Outlet bound = host.Services.GetRequiredService<IOptionsFactory<Outlet>>().Create("");
             Check.Equal((5, 5), (bound.Limit, bound.Copy));
         }
