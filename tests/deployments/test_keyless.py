@@ -28,7 +28,7 @@ from support.waiting import LIMIT_SECONDS, until
 
 # support.checkout puts the binding on the path.
 # isort: split
-from cluster_gossip import Kind, Node, new_key
+from cluster_gossip import GossipError, Kind, Node, new_key
 
 pytestmark = pytest.mark.slow
 
@@ -306,6 +306,11 @@ def test_encryption_settings_of_a_recipe_refuse_a_keyless_client(
     # Such a recipe does not start until its environment provides a secret.
     if settings == {"seal": "require"}:
         settings["secret"] = SECRET
+    # Nor does the host's join call, which selects level 2.
+    if not settings and 'builder.AddClusterGossip("' in (ROOT / name.split(":")[0]).read_text():
+        with pytest.raises(GossipError, match="secret"):
+            Node(cluster="shop", defaults=2, seeds=TARGET)
+        settings = {"defaults": 2, "secret": SECRET}
     stack.enter_context(closing(Node(cluster="shop", bind=TARGET, **settings)))
     assert_refused(keyless_client(stack, TARGET), TARGET)
 
