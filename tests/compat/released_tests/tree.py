@@ -7,6 +7,7 @@ from checkout import REPOSITORY, ROOT, TODAY, extract
 
 # Everything else stays that of the release, including the examples and data that its tests read.
 PRODUCT = (
+    "bindings/c/hide-symbols.sh",
     "bindings/go",
     "bindings/node",
     "bindings/python",
@@ -14,7 +15,12 @@ PRODUCT = (
     "package.json",
     "Cargo.toml",
 )
-TESTS = ("bindings/go/**/*_test.go", "bindings/node/tests/**/*", "bindings/python/tests/**/*")
+TESTS = (
+    "bindings/go/**/*_test.go",
+    "bindings/go/README.md",  # a test runs its program
+    "bindings/node/tests/**/*",
+    "bindings/python/tests/**/*",
+)
 
 
 def tests_in(root: Path) -> list[Path]:
