@@ -37,7 +37,9 @@ function nodeProducer(node) {
   const startTime = millisToHrTime(Date.now());
   return {
     async collect() {
-      const families = node.closed ? [] : parsePrometheus(node.metricsText());
+      const text = node.closed ? "" : node.metricsText();
+      // The parser loses the sum and the count of a histogram if they have a label.
+      const families = parsePrometheus(text.replace(/(_sum|_count)\{worker="\d+"\}/g, "$1"));
       const metrics = families.map((family) => convert(family, startTime));
       const scopeMetrics = [{ scope: { name: "cluster-gossip" }, metrics }];
       return { resourceMetrics: { resource: resources.emptyResource(), scopeMetrics }, errors: [] };
@@ -58,3 +60,5 @@ const resource = resources
   .merge(resources.detectResources({ detectors: [resources.envDetector] }))
   .merge(resources.resourceFromAttributes({ "service.instance.id": node.id }));
 export const provider = new sdk.MeterProvider({ resource, readers: [reader] });
+
+setInterval(() => {}, 60_000); // stands in for your server, which keeps the process alive
