@@ -178,9 +178,8 @@ impl Schedulers {
         let lacks_voters = reasons.iter().all(|why| why.contains("cannot be reached"));
         let waits_for_clock = world.members().into_iter().any(|number| {
             let node = &world.nodes[number];
-            let leads = reasons
-                .iter()
-                .any(|why| why.starts_with(&format!("member {} is the leader", node.id)));
+            let leader = node.store.leader(world.now, NAME);
+            let leads = leader.is_ok_and(|it| it.is_some_and(|it| it.id() == node.id));
             let now = (node.clocks(world.now).wall_us / 1000).cast_signed();
             leads && record(world, number).is_some_and(|record| now < record.done)
         });
