@@ -30,7 +30,7 @@ func OpenFile(path string, overrides ...Configuration) (*Node, error) {
 
 // OpenEnv opens a node like [OpenFile], with the settings of environment variables, such as
 // CLUSTER_GOSSIP_SEEDS for the setting seeds. An error names the variable. A variable with this
-// prefix that is no setting causes ErrUnknownSetting. Prefer [Join].
+// prefix that is not a setting causes ErrUnknownSetting. Prefer [Join].
 func OpenEnv(overrides ...Configuration) (*Node, error) {
 	return openWith(overrides, readEnv(os.Environ()))
 }
