@@ -38,7 +38,7 @@ mod signals;
 mod versions;
 
 use std::io::{BufRead, BufReader, Read, Write};
-use std::net::TcpStream;
+use std::net::{TcpStream, UdpSocket};
 use std::process::{Child, Command, Output, Stdio};
 use std::time::{Duration, Instant};
 
@@ -181,6 +181,37 @@ fn address_alone_shows_members_and_entries() {
     }
 }
 
+/// Whether a line of `watch` is a warning. Any test can cause one: its members keep probing a dead
+/// member's port, which the command may have got.
+fn is_warning(line: &str) -> bool {
+    line.contains("Z warning: ") || line.contains(r#""event":"warning""#)
+}
+
+/// The lines of a running `watch`, without warnings.
+fn changes(child: &mut Running) -> impl Iterator<Item = String> + use<> {
+    let lines = BufReader::new(child.0.stdout.take().unwrap()).lines();
+    lines.map(Result::unwrap).filter(|line| !is_warning(line))
+}
+
+#[test]
+fn watch_does_not_count_warnings() {
+    let ([a, _b], seed) = cluster(&Config::new().cluster("cli-watch-warning"));
+    // A second seed only shows the command's address.
+    let socket = UdpSocket::bind("127.0.0.1:0").unwrap();
+    socket.set_read_timeout(Some(LONG)).unwrap();
+    let seeds = format!("{},{seed}", socket.local_addr().unwrap());
+    let args = ["-a", &seeds, "-c", "cli-watch-warning", "watch", "k", "--count", "1"];
+    let mut child = Running(command(&args).stdout(Stdio::piped()).spawn().unwrap());
+    let mut lines = BufReader::new(child.0.stdout.take().unwrap()).lines().map(Result::unwrap);
+    let (_, address) = socket.recv_from(&mut [0; 2048]).unwrap();
+    let stranger = Config::new().cluster("cli-watch-other").bind("127.0.0.1:0");
+    let _stranger = Node::open(&stranger.seeds([address.to_string()])).unwrap();
+    assert!(is_warning(&lines.next().unwrap()));
+    a.set("k", "value").unwrap();
+    assert!(lines.find(|line| !is_warning(line)).unwrap().ends_with("(a) set k value"));
+    assert!(child.0.wait().unwrap().success());
+}
+
 #[test]
 fn watch_prints_changes_as_they_come() {
     let ([a, _b], seed) = cluster(&Config::new().cluster("cli-watch"));
@@ -188,10 +219,10 @@ fn watch_prints_changes_as_they_come() {
     let child =
         command(&["-a", &seed, "watch", "k", "--count", "2"]).stdout(Stdio::piped()).spawn();
     let mut child = Running(child.unwrap());
-    let mut lines = BufReader::new(child.0.stdout.take().unwrap()).lines();
-    assert!(lines.next().unwrap().unwrap().ends_with("(a) set k first"));
+    let mut lines = changes(&mut child);
+    assert!(lines.next().unwrap().ends_with("(a) set k first"));
     a.set("k", "second").unwrap();
-    assert!(lines.next().unwrap().unwrap().ends_with("(a) set k second"));
+    assert!(lines.next().unwrap().ends_with("(a) set k second"));
     assert!(child.0.wait().unwrap().success());
 }
 
@@ -203,12 +234,13 @@ fn watch_deletes_an_entry_when_its_owner_goes() {
     let watch = |format: &[&str]| {
         let args = [&["-a", &seed, "watch", "k"], format].concat();
         let mut child = Running(command(&args).stdout(Stdio::piped()).spawn().unwrap());
-        let lines = BufReader::new(child.0.stdout.take().unwrap()).lines();
-        (child, lines.map(Result::unwrap))
+        let lines = changes(&mut child);
+        (child, lines)
     };
     let ((_text, mut text), (_json, mut json)) = (watch(&[]), watch(&["--json"]));
     assert!(text.next().unwrap().ends_with("(b) set k address"));
-    assert!(json.next().unwrap().contains("address"));
+    let line = json.next().unwrap();
+    assert!(line.contains("address"), "{line}");
     drop(b);
     let line = text.next().unwrap();
     assert!(line.contains("(b) deleted k (its writer "), "{line}");

@@ -194,13 +194,13 @@ pub fn watch(
         filter = filter.member(id);
     }
     let is_json = out.is_json();
-    let lines = node.changes(filter)?.filter_map(|event| {
+    let mut lines = node.changes(filter)?.filter_map(|event| {
         if selection.shared {
             // This subscription has no events of members.
             if !directory.has(event.entry()?.member()) {
                 directory = Directory::read(&node).unwrap_or_default();
             }
-            return events::shared_line(&directory, is_json, &event);
+            return Some((events::shared_line(&directory, is_json, &event)?, true));
         }
         directory.follow(&event);
         // Who watches one key needs the events of members only for their names.
@@ -208,10 +208,16 @@ pub fn watch(
         if is_of_member && selection.key.is_some() {
             return None;
         }
-        events::line(&directory, is_json, &event)
+        // A script that waits for a value must not end at a warning.
+        let counts = !matches!(event, Event::Warning(_));
+        Some((events::line(&directory, is_json, &event)?, counts))
     });
-    for line in lines.take(count.unwrap_or(usize::MAX)) {
+    let mut remaining = count.unwrap_or(usize::MAX);
+    while remaining > 0
+        && let Some((line, counts)) = lines.next()
+    {
         out.line(&line)?;
+        remaining -= usize::from(counts);
     }
     Ok(())
 }

@@ -97,7 +97,7 @@ pub enum Command {
     Watch {
         #[command(flatten)]
         selection: Selection,
-        /// Exit after printing N lines.
+        /// Exit after printing N lines, not counting warnings.
         #[arg(long, value_name = "N")]
         count: Option<usize>,
     },

@@ -51,10 +51,11 @@ fn name_and_short_id_select_entries() {
         assert_eq!(json(&["-a", &seed, "--json", "get", "-m", text])[0]["member"], nodes[0].id());
     }
     assert!(text(&["-a", &seed, "get"]).contains(&label));
-    let line = text(&["-a", &seed, "watch", "who", "-m", "web", "--count", "1"]);
+    let output = text(&["-a", &seed, "watch", "who", "-m", "web", "--count", "1"]);
+    let line = output.lines().find(|line| !crate::is_warning(line)).unwrap();
     let (time, rest) = line.split_once(' ').unwrap();
     assert!(humantime::parse_rfc3339(time).is_ok(), "{line}");
-    assert_eq!(rest, format!("{label} set who web\n"));
+    assert_eq!(rest, format!("{label} set who web"));
     for verb in [&["get", "-m"][..], &["watch", "-m"], &["members", "-m"], &["ban"], &["unban"]] {
         let refusal = |text| failure(&[&["-a", &seed], verb, &[text]].concat());
         let (status, why) = refusal("twin");
