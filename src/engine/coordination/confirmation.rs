@@ -58,7 +58,7 @@ pub(crate) const LEAVING: Policy = Policy { intervals: STEADY, queries_max: 128,
 
 /// Time after which a [`ROUTING`] confirmation skips a peer, so that a paused process cannot block
 /// it.
-const LATE: Duration = Duration::from_millis(250);
+pub(crate) const LATE: Duration = Duration::from_millis(250);
 
 /// Time that a peer has to answer after its host has refused a TCP connection. A firewall may
 /// refuse TCP although the member is alive, so the peer is queried once or twice more.

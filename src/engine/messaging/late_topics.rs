@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use crate::collections::hash::HashMap;
 use crate::engine::context::Context;
-use crate::engine::coordination::confirmation::is_late;
+use crate::engine::coordination::confirmation::LATE;
 use crate::engine::messaging::lanes::{Lanes, is_reachable};
 use crate::engine::messaging::merges::synced_at;
 use crate::model::LifeId;
@@ -40,11 +40,12 @@ impl LateTopics {
             // During an outage, this node hears of a join long after it has happened.
             let synced = synced_at(cx, life).unwrap_or(Time::NEVER);
             let since = self.joined.get(&life).map_or(opened, |at| opened.max(synced.min(*at)));
-            // If the topic is on time, its member is still waiting for the confirmation.
+            // If the topic is on time, its member is still waiting for the confirmation. Its wait
+            // also ends while this process is paused, so a pause counts.
             if life != cx.me()
                 && is_reachable(cx, life)
                 && since <= missed.last_broadcast
-                && is_late(cx, life, since)
+                && cx.now.since(since) >= LATE
             {
                 let topic = &missed.interest.key()[TOPIC_PREFIX.len()..];
                 lanes.push(cx.now, life, Arc::new(Chunk::gap(topic)));

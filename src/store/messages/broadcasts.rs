@@ -17,6 +17,8 @@ pub(crate) struct Missed {
 #[derive(Default)]
 struct Recent {
     last_by_topic: HashMap<Box<str>, Time>,
+    /// The last of the broadcasts whose topic is forgotten. It stands in for any other topic.
+    last_forgotten: Option<Time>,
     missed: Vec<Missed>,
 }
 
@@ -46,6 +48,7 @@ impl Broadcasts {
         let mut recent = self.recent.lock();
         let Some(recent) = recent.as_mut() else { return };
         let last = recent.last_by_topic.get(&interest.key()[TOPIC_PREFIX.len()..]).copied();
+        let last = last.or(recent.last_forgotten);
         if let Some(last_broadcast) = last.filter(|at| interest.head().written() <= *at) {
             recent.missed.push(Missed { interest: interest.clone(), last_broadcast });
         }
@@ -55,11 +58,12 @@ impl Broadcasts {
         self.recent.lock().as_mut().map(|it| std::mem::take(&mut it.missed)).unwrap_or_default()
     }
 
-    /// Forgets the broadcasts that are older than `age`.
+    /// Forgets the topics of the broadcasts that are older than `age`.
     pub(crate) fn retain(&self, now: Time, age: Duration) {
         let mut recent = self.recent.lock();
-        let topics = &mut recent.get_or_insert_with(Recent::default).last_by_topic;
-        topics.retain(|_, last| now < *last + age);
+        let Recent { last_by_topic: topics, last_forgotten, .. } = recent.get_or_insert_default();
+        let expired = topics.extract_if(|_, last| *last + age <= now).map(|(_, last)| last);
+        *last_forgotten = expired.max().max(*last_forgotten);
         topics.shrink_to(2 * topics.len());
     }
 }
