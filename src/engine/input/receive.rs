@@ -319,7 +319,10 @@ impl Engine {
                 self.joining.on_join(cx, from, join);
             }
             Frame::Challenge(challenge) => self.handle_challenge(sender, challenge),
-            Frame::Members(records) => self.handle_records(life, records, touched),
+            Frame::Members(records) => {
+                self.messaging.on_records(life, &records);
+                self.handle_records(life, records, touched);
+            }
             Frame::MembersRequest(lives) => {
                 if lives == [cx.me()] {
                     self.copies.on_record_requested();

@@ -17,6 +17,7 @@ mod sender;
 mod shutdown;
 mod undelivered;
 mod unmet;
+mod witness;
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -28,13 +29,14 @@ use crate::engine::timers::Timer;
 use crate::model::{LifeId, MemberStatus};
 use crate::store::messages::receipts::Progress;
 use crate::time::Time;
-use crate::wire::frame::{DigestRow, Frame};
+use crate::wire::frame::{DigestRow, Frame, Record};
 use lanes::{Lanes, is_reachable};
 use late_topics::LateTopics;
 use listening::Listening;
 use merges::Merges;
 use reunions::Reunions;
 use unmet::Unmet;
+use witness::Witness;
 
 /// An application that sends [`LINGER_MESSAGES`] within this time is streaming. Its next messages
 /// are collected for as long, because a packet for each would cost more time than it saves.
@@ -61,6 +63,7 @@ pub(crate) struct Messaging {
     merges: Merges,
     reunions: Reunions,
     unmet: Unmet,
+    witness: Witness,
     /// Number of envelopes taken from the send buffer.
     taken: u64,
     /// The start of the current rate measurement, and `taken` at that time.
@@ -88,6 +91,10 @@ impl Messaging {
 
     pub(crate) fn on_rows(&mut self, cx: &Context, peer: LifeId, rows: &[DigestRow]) {
         self.listening.on_rows(cx, peer, rows);
+    }
+
+    pub(crate) fn on_records(&mut self, peer: LifeId, records: &[Record]) {
+        self.witness.on_records(peer, records);
     }
 
     pub(crate) fn on_unanswered(&mut self, cx: &Context, life: LifeId, since: Time) {
@@ -133,9 +140,12 @@ impl Messaging {
     /// Notes where the lane of a member that has left ends, if this node may lack a part of it.
     fn on_departure(&mut self, cx: &Context, life: LifeId) {
         self.reunions.note_exit(cx, life);
-        if let Some(claim) = cx.members.claim(life).filter(|it| it.status == MemberStatus::Left)
-            && let Some(end) = undelivered::end_for(&claim.tags, cx.me())
-        {
+        let Some(claim) = cx.members.claim(life).filter(|it| it.status == MemberStatus::Left)
+        else {
+            return;
+        };
+        self.witness.on_left(cx, claim);
+        if let Some(end) = undelivered::end_for(&claim.tags, cx.me()) {
             self.lanes.expect_end(cx.now, life, end);
         }
     }
@@ -177,6 +187,7 @@ impl Messaging {
         self.late_topics.prune(cx);
         if cx.is_staying() {
             self.listening.query_late_peers(cx);
+            self.witness.repeat(cx);
         }
         cx.store.retry_interests(cx.now);
         cx.store.messages.requests.prune_incoming(cx.now);

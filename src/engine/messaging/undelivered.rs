@@ -59,6 +59,12 @@ pub(super) fn end_for(tags: &Tags, receiver: LifeId) -> Option<u64> {
     u64::from_str_radix(end, 16).ok()
 }
 
+/// Whether the tags list a receiver by its ID. `None` if they list nobody, or stand for everyone.
+pub(super) fn named(tags: &Tags) -> Option<impl Fn(LifeId) -> bool> {
+    tags.get(TAG).filter(|value| *value != EVERYONE)?;
+    Some(|receiver| end_for(tags, receiver).is_some())
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

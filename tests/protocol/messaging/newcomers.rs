@@ -194,6 +194,55 @@ fn worker_that_starts_during_a_brief_outage_gets_a_gap_for_the_broadcasts_that_i
 }
 
 #[test]
+fn worker_that_starts_during_a_pause_gets_a_gap_for_the_first_broadcast_after_it() {
+    for seed in seeds(4) {
+        let mut test = outage(seed, 1);
+        test.world.heal();
+        test.world.pause(0, 2 * SECOND);
+        let newcomer = test.start_synced("newcomer", &[1]);
+        test.apps.listen(&mut test.world, newcomer);
+        test.run(SECOND);
+        // The application runs before the engine has read its socket.
+        test.apps.send(&mut test.world, 0, To::Others, 8).unwrap();
+        test.heal();
+        assert!(test.count(newcomer, "message_gaps") > 0, "seed {seed}");
+    }
+}
+
+#[test]
+fn worker_that_is_met_after_the_grace_gets_a_gap_for_an_earlier_broadcast() {
+    for seed in seeds(4) {
+        let mut world = deployment(seed);
+        world.base.message_grace = SECOND;
+        let mut test = Test::in_world(seed, world, 4);
+        test.world.pause(0, 2 * SECOND);
+        test.world.partition(&[0]);
+        let newcomer = test.start_synced("newcomer", &[1]);
+        test.apps.listen(&mut test.world, newcomer);
+        test.run(SECOND);
+        test.apps.send(&mut test.world, 0, To::Others, 8).unwrap();
+        test.run(2200 * MS);
+        test.heal();
+        assert!(test.apps.ledger.gaps_and_owed((0, newcomer)).0 > 0, "seed {seed}");
+    }
+}
+
+#[test]
+fn job_that_comes_and_goes_during_a_brief_outage_causes_a_gap() {
+    for seed in seeds(4) {
+        let mut test = Test::in_world(seed, deployment(seed), 4);
+        test.world.partition(&[3]);
+        let job = test.start_synced("job", &[0]);
+        test.run(100 * MS);
+        test.broadcast_from(job);
+        test.world.leave(job);
+        assert!(test.world.run_until(5 * SECOND, MS, |world| !world.nodes[job].running()));
+        test.heal();
+        assert!(test.count(3, "message_gaps") > 0, "seed {seed}");
+    }
+}
+
+#[test]
 fn cold_start_and_rollout_cause_no_gap() {
     for seed in seeds(4) {
         let mut test = outage(seed, 2);
