@@ -94,7 +94,7 @@ impl History {
         let was_cut_off = any(&|to| covers(self.separations.get(&(from, to))));
         let is_heard = || world.members().into_iter().any(|node| ledger.has_seen_exit(node, from));
         // A survivor that has listed the sender has also seen it die or leave.
-        let is_unknown = || !world.members().into_iter().any(|n| ledger.were_separated((n, from)));
+        let is_unknown = || !world.members().into_iter().any(|n| ledger.has_seen_absence(n, from));
         let sender = match leave_result {
             _ if world.nodes[from].running() => Sender::Running,
             Some(_) if (was_cut_off || is_unknown()) && !is_heard() => Sender::LeftUnheard,

@@ -81,6 +81,11 @@ impl Ledger {
         self.separated.iter().any(|pair| pair.1 == node)
     }
 
+    /// Whether `node` has listed `other`, and has then considered it dead or banned.
+    pub fn has_seen_absence(&self, node: usize, other: usize) -> bool {
+        self.separated.contains(&(node, other))
+    }
+
     pub fn has_seen_exit(&self, node: usize, leaver: usize) -> bool {
         self.exits.contains(&(node, leaver))
     }
