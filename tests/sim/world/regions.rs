@@ -38,6 +38,11 @@ impl Regions {
         node.checked_rem(self.turns.len()).map_or(0, |turn| self.turns[turn])
     }
 
+    /// Time one way between the two regions that are farthest apart.
+    pub fn farthest(&self) -> Duration {
+        self.distances.iter().copied().max().unwrap_or_default()
+    }
+
     /// Time one way between the regions of two nodes.
     pub fn between(&self, a: usize, b: usize) -> Duration {
         let (low, high) = (self.of(a).min(self.of(b)), self.of(a).max(self.of(b)));

@@ -52,7 +52,7 @@ pub struct HostDrill {
     pub victim: Role,
     /// Number of workers on that host. The other hosts have one each.
     pub workers: u16,
-    /// A member on another host that leaves cleanly at the same moment.
+    /// A member on another host that leaves cleanly, before anybody can notice the loss.
     pub leaver: Option<Role>,
     /// The candidates also call `run_if_elected` regularly, with a job that returns at once.
     pub has_job: bool,
@@ -91,6 +91,9 @@ fn is_healthy(world: &World) -> bool {
     };
     members.iter().all(is_ready) && world.converged()
 }
+
+/// No packet within a region takes longer on the default network.
+const JITTER_MAX: Duration = Duration::from_millis(10);
 
 impl Run<'_> {
     /// Draws a drill for one of the run's workloads, if any has drills.
@@ -220,7 +223,11 @@ impl Run<'_> {
         }
         let leaver = drill.leaver.map(|role| self.draw_role(role, Some(host)));
         self.world.lose_all_workers(host);
-        leaver.into_iter().for_each(|node| self.world.leave(node));
+        if let Some(leaver) = leaver {
+            // A reply that is still in flight shows a host that was alive when the leave began.
+            self.idle(self.world.regions.farthest() + JITTER_MAX)?;
+            self.world.leave(leaver);
+        }
         self.join();
         // A candidate notices the loss when it detects the death, and warns two leases later.
         let deadline = self.world.now + Bounds::of(&self.world).gone + 2 * LEASE_MAX;
