@@ -52,7 +52,10 @@ impl Run<'_> {
     /// The content of the `shared_file` of a process that starts, if it has one. A restarted
     /// process gets the file of its predecessor.
     pub(super) fn mount(&mut self, id: &str) -> Option<Disk> {
-        let restarted = || self.world.nodes.iter().rposition(|node| node.id == id);
+        // A short-lived twin may have started later than the process that is restarted.
+        let instances = self.world.nodes.iter().enumerate().filter(|(_, node)| node.id == id);
+        let last = instances.max_by_key(|(_, node)| (node.ended.is_none(), node.ended));
+        let restarted = || last.map(|(number, _)| number);
         match self.workloads.sibling.take().or_else(restarted) {
             Some(former) => {
                 self.world.nodes[former].settings.saves_shared().then(|| self.world.disk(former))
