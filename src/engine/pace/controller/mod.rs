@@ -4,17 +4,19 @@
 //! log, where newer values replace older ones. Then all that waits leaves together. Load therefore
 //! makes rumors larger and fewer, and no rate is configured.
 //!
-//! - **When** ([`Controller::permit`]): at once, unless a rumor is overdue. That is when three
-//!   quarters of its receivers have not acknowledged it within 1.25 times the shortest recent
-//!   acknowledgement time ([`AckClock`]). After a timeout, one datagram probes. Dense writes share
-//!   a rumor per [`COALESCE_TIME`].
-//! - **How many** ([`Permit::amount`]): all that wait. [`BACKLOG_BYTES`] are announced even while
-//!   a rumor is overdue, and members pull them.
+//! - **When** ([`Controller::permit`]): at once, unless a rumor is overdue. That is when fewer than
+//!   three quarters of its receivers have acknowledged it after 1.25 times the shortest recent
+//!   acknowledgement time ([`AckClock`]), or while it is with a collector. One rumor then follows
+//!   every two acknowledged ones, and after a timeout one datagram probes. Dense writes share a
+//!   rumor per [`COALESCE_TIME`].
+//! - **How many** ([`Permit::amount`]): all that wait. A backlog is announced instead, and members
+//!   pull it: [`BACKLOG_BYTES`] while a rumor is overdue, or else more than about twice as much.
 //! - **To how many members** ([`Controller::fanout`]): the fanout that is fastest within the push
 //!   window ([`Uplink`]). A sender whose writes have to wait uses the narrowest tree.
 //!
 //! Choosing a transport or a collector is up to `rumor/route.rs`. Trees are also narrow while many
-//! members write, and where members must pull.
+//! members write, and where members must pull. In a flood, `pace/flood.rs` also leaves writes in
+//! the store for up to 100 ms before they reach the controller.
 //!
 //! The controller takes writes, sends, acknowledgements and time as plain values.
 
@@ -74,7 +76,7 @@ pub(in crate::engine) enum Amount {
     Nothing,
     /// All of them, in datagrams, which need no handshake and no slow start.
     Datagrams,
-    /// All of them, in stream messages. A rest of [`BACKLOG_BYTES`] is announced.
+    /// All of them, in stream messages, unless [`BACKLOG_BYTES`] would remain after the first.
     Stream,
     /// Only their sequence number.
     Announcement,

@@ -172,7 +172,7 @@ proptest! {
     }
 
     #[test]
-    fn slow_receivers_get_one_rumor_at_a_time(delay in 3..90u32) {
+    fn slow_receivers_get_at_most_two_rumors_at_a_time(delay in 3..90u32) {
         // The first acknowledgement shows that the path itself is short.
         let sends = steady_writer(1000, MS, |at| if at == 1 { MS } else { MS * delay });
         let settled = &sends[sends.len() / 2..];
@@ -194,6 +194,32 @@ proptest! {
         }
         prop_assert!(probes.len() > 9 && probes.windows(2).all(|at| at[1] >= at[0] + TIMEOUT));
         prop_assert!(controller.clock.open() <= 2);
+    }
+
+    #[test]
+    fn window_stays_within_its_bounds_and_is_free_after_all_acknowledgements(
+        pushes in proptest::collection::vec((1..300_000usize, 0..2000u32), 1..200),
+    ) {
+        let mut uplink = Uplink::default();
+        let initial = uplink.available();
+        pushes.iter().for_each(|(bytes, _)| uplink.charge(*bytes));
+        for (bytes, delay) in pushes {
+            uplink.on_ack(START, uplink.in_flight(), MS * delay);
+            uplink.release(bytes);
+        }
+        prop_assert_eq!(uplink.in_flight(), 0);
+        prop_assert!((1..=initial).contains(&uplink.available()));
+    }
+
+    #[test]
+    fn window_converges_to_what_the_link_delivers_in_time(kb_per_second in 1000..20_000usize) {
+        let (mut uplink, rate) = (Uplink::default(), kb_per_second as f64 * 1000.0);
+        for _ in 0..200 {
+            let queued = uplink.available();
+            uplink.add_sample(queued, Duration::from_secs_f64(queued as f64 / rate));
+        }
+        let expected = rate * QUEUE_DELAY_MAX.as_secs_f64();
+        prop_assert!((0.99..1.01).contains(&(uplink.available() as f64 / expected)));
     }
 
     #[test]
