@@ -36,16 +36,18 @@ impl LateTopics {
     pub(super) fn mark(&self, cx: &Context, lanes: &mut Lanes) {
         for missed in cx.store.messages.broadcasts.take_missed() {
             let life = missed.interest.head().life.nonce;
-            let opened = missed.interest.head().written();
             // During an outage, this node hears of a join long after it has happened.
-            let synced = synced_at(cx, life).unwrap_or(Time::NEVER);
-            let since = self.joined.get(&life).map_or(opened, |at| opened.max(synced.min(*at)));
-            // If the topic is on time, its member is still waiting for the confirmation. Its wait
-            // also ends while this process is paused, so a pause counts.
+            let joined = synced_at(cx, life).into_iter().chain(self.joined.get(&life).copied());
+            let opened = missed.interest.head().written().max(joined.min().unwrap_or_default());
+            // The age of an entry excludes its time in the socket of a paused process.
+            let since = opened.back(cx.pace.health.queued_time(cx.now));
+            // If the topic is on time, its member is still waiting for the confirmation. It waits
+            // for three RTTs, but this node sees neither the transit time nor that member's RTT.
+            let wait = LATE.max(2 * cx.members.rtt(life).unwrap_or_default());
             if life != cx.me()
                 && is_reachable(cx, life)
                 && since <= missed.last_broadcast
-                && cx.now.since(since) >= LATE
+                && cx.now.since(since) >= wait
             {
                 let topic = &missed.interest.key()[TOPIC_PREFIX.len()..];
                 lanes.push(cx.now, life, Arc::new(Chunk::gap(topic)));

@@ -8,7 +8,7 @@ use crate::model::keys::TOPIC_PREFIX;
 use crate::store::entries::entry::Entry;
 use crate::time::Time;
 
-/// A topic that a member had already opened when this node broadcast on it.
+/// A topic that has arrived after a broadcast on it. The engine decides whether it was late.
 pub(crate) struct Missed {
     pub(crate) interest: Entry,
     pub(crate) last_broadcast: Time,
@@ -48,8 +48,7 @@ impl Broadcasts {
         let mut recent = self.recent.lock();
         let Some(recent) = recent.as_mut() else { return };
         let last = recent.last_by_topic.get(&interest.key()[TOPIC_PREFIX.len()..]).copied();
-        let last = last.or(recent.last_forgotten);
-        if let Some(last_broadcast) = last.filter(|at| interest.head().written() <= *at) {
+        if let Some(last_broadcast) = last.or(recent.last_forgotten) {
             recent.missed.push(Missed { interest: interest.clone(), last_broadcast });
         }
     }

@@ -317,6 +317,21 @@ fn topic_that_is_opened_during_a_brief_outage_gets_a_gap_only_from_its_senders()
 }
 
 #[test]
+fn topic_that_waits_in_the_socket_of_a_paused_sender_gets_a_gap() {
+    for seed in seeds(4) {
+        let mut test = Test::with_grace(seed, GRACE, LARGE);
+        test.world.pause(1, 2 * SECOND);
+        test.run(100 * MS);
+        test.apps.listen(&mut test.world, 0);
+        test.run(1800 * MS);
+        // The application runs before the engine has read its socket.
+        assert_eq!(test.apps.send(&mut test.world, 1, To::Others, 8), Ok(2));
+        test.reunite();
+        assert_eq!(test.apps.ledger.gaps_and_owed((1, 0)).0, 1, "seed {seed}");
+    }
+}
+
+#[test]
 fn joining_a_busy_topic_causes_no_gap() {
     for seed in seeds(4) {
         let mut test = Test::with_grace(seed, GRACE, LARGE);
