@@ -59,10 +59,9 @@ pub(super) fn end_for(tags: &Tags, receiver: LifeId) -> Option<u64> {
     u64::from_str_radix(end, 16).ok()
 }
 
-/// Whether the tags list a receiver by its ID. `None` if they list nobody, or stand for everyone.
-pub(super) fn named(tags: &Tags) -> Option<impl Fn(LifeId) -> bool> {
-    tags.get(TAG).filter(|value| *value != EVERYONE)?;
-    Some(|receiver| end_for(tags, receiver).is_some())
+/// Whether a member with these tags has left any receiver without its messages.
+pub(super) fn has_tag(tags: &Tags) -> bool {
+    tags.contains_key(TAG)
 }
 
 #[cfg(test)]

@@ -1,8 +1,8 @@
 //! Forwards a sender's departure to the receivers that it names as lacking messages.
 //!
 //! Example: B is cut off for a second, in which the job C joins, sends to B and exits. B misses the
-//! rumors, and anti-entropy covers only present members, so B would never hear of C. Each member
-//! that has seen C leave therefore repeats the departure until B has it. B then reports the gap.
+//! rumors, and anti-entropy covers only present members, so B would never hear of C. The members
+//! that have seen C leave therefore repeat the departure until B has it. B then reports the gap.
 
 use std::collections::BTreeMap;
 
@@ -17,6 +17,10 @@ use crate::wire::frame::{Frame, Record};
 /// outlast a suspicion, and none is made while the receiver is dead.
 const ATTEMPTS_MAX: u32 = 60;
 
+/// Number of members that forward a departure, on average. It bounds the traffic in a large
+/// cluster, and some of them are on the sender's side of almost any outage.
+const WITNESSES: u64 = 32;
+
 #[derive(Debug, Default)]
 pub(super) struct Witness {
     /// Number of attempts so far, by receiver and departed sender.
@@ -25,7 +29,11 @@ pub(super) struct Witness {
 
 impl Witness {
     pub(super) fn on_left(&mut self, cx: &Context, sender: &Claim) {
-        let Some(is_named) = undelivered::named(&sender.tags) else { return };
+        let rank = (cx.me().0 ^ sender.nonce.0) % (cx.members.peer_count() as u64 + 1);
+        if rank >= WITNESSES || !undelivered::has_tag(&sender.tags) {
+            return;
+        }
+        let is_named = |life: LifeId| undelivered::end_for(&sender.tags, life).is_some();
         let peers = cx.members.ring.iter().filter(|life| **life != cx.me() && is_named(**life));
         self.pending.extend(peers.map(|receiver| ((*receiver, sender.nonce), 0)));
     }

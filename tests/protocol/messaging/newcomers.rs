@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use cluster_gossip::{Status, To};
 use gossip_sim::run::{MS, SECOND, must, seeds};
-use gossip_sim::world::Start;
+use gossip_sim::world::{Latency, Start};
 
 use super::messages::{LARGE, Test};
 use crate::helpers::{deployment, until_dead, until_whole};
@@ -239,6 +239,38 @@ fn job_that_comes_and_goes_during_a_brief_outage_causes_a_gap() {
         assert!(test.world.run_until(5 * SECOND, MS, |world| !world.nodes[job].running()));
         test.heal();
         assert!(test.count(3, "message_gaps") > 0, "seed {seed}");
+    }
+}
+
+#[test]
+fn short_job_causes_gaps_on_a_host_with_more_workers_than_its_departure_can_name() {
+    let mut test = Test::in_world(0, deployment(0), 28);
+    let workers: Vec<usize> = (3..28).collect();
+    test.world.partition(&workers);
+    let job = test.start_synced("job", &[0]);
+    test.run(100 * MS);
+    test.broadcast_from(job);
+    test.world.leave(job);
+    assert!(test.world.run_until(5 * SECOND, MS, |world| !world.nodes[job].running()));
+    test.heal();
+    assert!(workers.iter().all(|worker| test.count(*worker, "message_gaps") > 0));
+}
+
+#[test]
+fn rollout_on_a_long_path_causes_no_gap() {
+    for seed in seeds(4) {
+        let mut world = deployment(seed);
+        world.base.message_grace = GRACE;
+        world.net.latency = Latency::exponential(150 * MS, MS);
+        let mut test = Test::in_world(seed, world, 4);
+        test.run(5 * SECOND);
+        let new = test.world.start("new", &[1], |_| ());
+        test.apps.listen(&mut test.world, new);
+        for _ in 0..250 {
+            test.apps.send(&mut test.world, 0, To::Others, 8).unwrap();
+            test.run(20 * MS);
+        }
+        assert_eq!(test.world.sum("direct_message_gaps"), 0, "seed {seed}");
     }
 }
 
