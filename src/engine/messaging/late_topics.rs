@@ -36,11 +36,15 @@ impl LateTopics {
     pub(super) fn mark(&self, cx: &Context, lanes: &mut Lanes) {
         for missed in cx.store.messages.broadcasts.take_missed() {
             let life = missed.interest.head().life.nonce;
+            // The age of an entry excludes its time in the socket of a paused process. That matters
+            // only for a broadcast after the pause.
+            let pause = cx.pace.health.queued_time(cx.now);
+            let follows_pause = cx.pace.health.woke().back(pause) < missed.last_broadcast;
+            let written = missed.interest.head().written();
+            let opened = if follows_pause { written.back(pause) } else { written };
             // During an outage, this node hears of a join long after it has happened.
             let joined = synced_at(cx, life).into_iter().chain(self.joined.get(&life).copied());
-            let opened = missed.interest.head().written().max(joined.min().unwrap_or_default());
-            // The age of an entry excludes its time in the socket of a paused process.
-            let since = opened.back(cx.pace.health.queued_time(cx.now));
+            let since = opened.max(joined.min().unwrap_or_default());
             // If the topic is on time, its member is still waiting for the confirmation. It waits
             // for three RTTs, but this node sees neither the transit time nor that member's RTT.
             let wait = LATE.max(2 * cx.members.rtt(life).unwrap_or_default());
