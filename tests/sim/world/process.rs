@@ -531,6 +531,12 @@ impl World {
         self.nodes[node].due_write = Some(key);
     }
 
+    /// Whether a pause has taken all of `leave_timeout` from a node that was leaving.
+    pub fn has_slept_through_leave(&self, node: usize) -> bool {
+        let node = &self.nodes[node];
+        node.leave_began.is_some_and(|at| at + node.settings.leave_timeout <= node.asleep_until)
+    }
+
     pub fn is_paused(&self, node: usize) -> bool {
         self.nodes[node].asleep_until > self.now && self.nodes[node].work.is_zero()
     }

@@ -133,7 +133,8 @@ fn describe_voter(world: &World, life: LifeId, survivors: &BTreeSet<usize>) -> V
         Voter::Crashed
     } else if is_silent {
         Voter::Vanished
-    } else if node.store.leave_result() == Some(true) {
+    } else if node.store.leave_result() == Some(true) && !world.has_slept_through_leave(number) {
+        // After `leave_timeout`, a voter leaves without delegating.
         Voter::Left
     } else {
         Voter::Crashed
