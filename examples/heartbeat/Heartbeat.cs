@@ -15,12 +15,7 @@ internal static class HeartbeatExample
             Console.Error.WriteLine("usage: Heartbeat KIND COUNT");
             return 2;
         }
-        using var node = new Node(new NodeSettings
-        {
-            ReadEnvironment = true,
-            LeaveOnTermination = true,
-            Log = line => Console.Error.WriteLine(line.Text),
-        });
+        await using var node = await Node.JoinAsync("default");
         node.SetStatistic(args[0], count);
 
         var system = new ActorSystem(node);

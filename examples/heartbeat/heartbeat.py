@@ -4,14 +4,12 @@ import sys
 import time
 from contextlib import suppress
 
-from cluster_gossip import Node, leave_on_signals
+from cluster_gossip import join
 
 if len(sys.argv) != 3:
     sys.exit("usage: heartbeat.py KIND COUNT")
 
-leave_on_signals()
-with Node.from_env() as node, suppress(KeyboardInterrupt):
-    node.log_to()
+with join("default") as node, suppress(KeyboardInterrupt):
     node.set_statistic(sys.argv[1], int(sys.argv[2]))
     while True:
         stats = [

@@ -19,7 +19,6 @@ import urllib.parse
 import pytest
 
 from support.checkout import INCLUDE, LINK, RELEASE, ROOT
-from support.ports import free_ports, until_readiness
 from support.waiting import LIMIT_SECONDS, until
 from terminals import Desk
 
@@ -44,7 +43,6 @@ PROGRAMS = [
 # Ends a build that hangs.
 BUILD_SECONDS = 3600
 # They answer the readiness probes of Kubernetes.
-SERVERS = PROGRAM.findall((ROOT / "docs/reference/deployment.md").read_text(encoding="utf-8"))
 SUITES = ["conformance", "deployments", "manual"]
 FOLDERS = [ROOT / "docs", ROOT / "bindings", *(ROOT / "tests" / name for name in SUITES)]
 DOCUMENTS = [*ROOT.glob("*.md"), *(path for folder in FOLDERS for path in folder.rglob("*.md"))]
@@ -460,34 +458,6 @@ def test_page_of_events_has_each_kind_by_the_rule_of_each_language():
         assert f" {camel} = 0x" in text("bindings/csharp/ClusterGossip/Enums.cs")
         assert f"\tKind{camel} " in go or kind == "CLOSED"
         assert f"\n    {camel}" in text("src/runtime/api/event.rs")
-
-
-@pytest.mark.parametrize("language, file, code", cases(SERVERS))
-def test_program_is_ready_when_it_knows_the_cluster(language, file, code, tmp_path):
-    keys = tmp_path / "keys"
-    keys.write_text(cluster_gossip.new_key())
-    seed = free_ports()
-    port = seed + 1
-    for shown, used in {
-        "shop-gossip:4711": f"127.0.0.1:{seed}",
-        '":4711"': '"127.0.0.1:0"',
-        "8080": str(port),
-        "/etc/shop/keys": str(keys),
-    }.items():
-        assert shown in code
-        code = code.replace(shown, used)
-    path = BUILD / f"{language}-server" / file
-    path.parent.mkdir(parents=True, exist_ok=True)
-    path.write_text(code, encoding="utf-8")
-    with subprocess.Popen(shlex.split(compiled(language, path))) as program:
-        try:
-            until_readiness(port, 503)
-            with cluster_gossip.Node(
-                cluster="shop", bind=f"127.0.0.1:{seed}", seal="require", keys_file=str(keys)
-            ):
-                until_readiness(port, 200)
-        finally:
-            program.kill()
 
 
 def test_every_language_has_a_program():

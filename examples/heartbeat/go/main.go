@@ -6,7 +6,6 @@ import (
 	"context"
 	"fmt"
 	"log"
-	"log/slog"
 	"os"
 	"os/signal"
 	"slices"
@@ -35,14 +34,11 @@ func printStats(node *cg.Node) error {
 }
 
 func run(ctx context.Context, kind string, count int64) error {
-	node, err := cg.OpenEnv()
+	node, err := cg.Join(ctx, "default")
 	if err != nil {
 		return err
 	}
 	defer node.Close()
-	if err := node.LogTo(context.Background(), slog.Default()); err != nil {
-		return err
-	}
 	if err := node.SetStatistic(kind, count); err != nil {
 		return err
 	}
