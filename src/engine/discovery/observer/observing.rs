@@ -227,6 +227,7 @@ impl Observing {
         let former = follow::server(cx);
         follow::hand_on(cx);
         follow::set_server(cx, LifeId::NONE);
+        cx.outbox.routes.forget_detours();
         (self.lost, self.pause) = (self.lost.or(Some(cx.now)), INTERVAL_MIN);
         let claim = cx.members.claim(former);
         let name = claim.map_or_else(String::new, |claim| claim.label());

@@ -70,6 +70,11 @@ impl Routes {
         }
         self.detours.insert(advertised, from);
     }
+
+    /// Forgets all detours. A stale one would also divert the requests to a seed at that address.
+    pub(crate) fn forget_detours(&mut self) {
+        self.detours.clear();
+    }
 }
 
 #[cfg(test)]
