@@ -274,8 +274,14 @@ pub fn agreement(world: &World) -> Result<(), String> {
 
 /// Counts status changes since the last call. Call [`super::order`] first.
 pub fn flaps(world: &mut World, flaps: &mut Flaps) -> Result<(), String> {
+    // Without indirect probes, every probe across a cut link raises a suspicion.
+    let probes_only_directly = |node: &SimNode| node.settings.indirect_probes == 0;
+    let is_excused = !world.cuts.is_empty() && world.nodes.iter().any(probes_only_directly);
     for o in 0..world.nodes.len() {
         let changes = std::mem::take(&mut world.nodes[o].subscriber.changes);
+        if is_excused {
+            continue;
+        }
         let faults = |nonce: LifeId| {
             let subject = world.oracle.node(nonce).map_or(0, |n| world.nodes[n].faults);
             subject + world.nodes[o].faults
