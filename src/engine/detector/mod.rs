@@ -81,6 +81,13 @@ impl Detector {
         }
     }
 
+    /// Measures a congested network while no probe does. Call it about once a second.
+    pub(super) fn sample_congestion(&mut self, cx: &mut Context) {
+        if cx.is_active() {
+            self.probes.pings.keep_sampling(cx);
+        }
+    }
+
     /// Continues the probes that are due, and starts those whose turn has come.
     pub(super) fn on_probe_timeout(&mut self, cx: &mut Context) {
         if !cx.is_active() {
@@ -91,7 +98,6 @@ impl Detector {
         }
         if self.probes.turns.take_ring(cx) {
             self.probes.start_ring(cx, ProbeReason::Ring);
-            self.probes.pings.keep_sampling(cx);
             self.suspicions.watch_more(cx);
         }
         if self.probes.turns.take_random(cx) {

@@ -50,11 +50,12 @@ struct Sent {
 pub(super) struct Pings {
     sent: Recent<Sent, PINGS_MAX>,
     last_seq: u32,
+    last_sent: Time,
 }
 
 impl Pings {
     pub(super) fn new(last_seq: u32) -> Pings {
-        Pings { sent: Recent::default(), last_seq }
+        Pings { sent: Recent::default(), last_seq, last_sent: Time::default() }
     }
 
     /// Sends a new ping, and returns its sequence number.
@@ -65,7 +66,7 @@ impl Pings {
         digest: u64,
         size: PingSize,
     ) -> u32 {
-        self.last_seq = self.last_seq.wrapping_add(1);
+        (self.last_seq, self.last_sent) = (self.last_seq.wrapping_add(1), cx.now);
         let seq = self.last_seq;
         self.sent.push(Sent { target: to.nonce, seq, first: cx.now, last: cx.now, unanswered: 1 });
         transmit(cx, to, Ping { seq, digest }, size);
@@ -111,11 +112,11 @@ impl Pings {
         }
     }
 
-    /// Sends a ping during congestion if this turn has started no probe, because all are still
-    /// open. If they were lost, nothing else would show that the congestion has ended.
+    /// Sends a ping during congestion if no probe has started for an interval, because all are
+    /// still open or local health is poor. Nothing else would show that the congestion has ended.
     pub(super) fn keep_sampling(&mut self, cx: &mut Context) {
         if !cx.pace.congestion.delay(cx.now).is_zero()
-            && self.sent.iter().all(|sent| sent.first < cx.now)
+            && cx.now.since(self.last_sent) > cx.settings.probe_interval
         {
             let peer = cx.members.pick_peers(&mut cx.rng, 1, |m| !m.claim.status.is_accused());
             if let Some(to) = peer.first().and_then(|peer| cx.members.target(*peer)) {

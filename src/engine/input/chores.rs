@@ -3,7 +3,6 @@
 
 use crate::engine::Engine;
 use crate::engine::discovery::observer::serving;
-use crate::engine::effects::Effect;
 use crate::engine::input::housekeeping;
 use crate::engine::input::rejected;
 use crate::engine::input::seal_following;
@@ -59,10 +58,6 @@ impl Engine {
 
     /// Tries again what has failed, or got no answer.
     fn repeat_requests(&mut self) {
-        // A node with poor health probes so rarely that no prompt response may end the episode.
-        if self.cx.pace.congestion.end_if_expired(self.cx.now) {
-            self.cx.effects.push(Effect::CongestionEnded);
-        }
         housekeeping::retry_streams(&mut self.cx);
         key_proofs::look(&mut self.cx);
         self.latest.repeat(&mut self.cx, &mut self.sync);
@@ -80,6 +75,7 @@ impl Engine {
         let expired = self.heartbeat.check_others(cx);
         self.bans.ban_expired(cx, &expired);
         self.messaging.keep_house(cx);
+        self.detector.sample_congestion(cx);
         for life in self.messaging.stalled_receivers(cx) {
             self.detector.on_messages_stalled(cx, life);
         }

@@ -53,11 +53,6 @@ impl Congestion {
         self.delay(now) * GROWTH
     }
 
-    /// Ends an episode for which no late response has arrived in time. Returns whether it did.
-    pub(in crate::engine) fn end_if_expired(&mut self, now: Time) -> bool {
-        self.0.take_if(|episode| episode.expires <= now).is_some()
-    }
-
     /// Adds a sample. `rtt` is a range because the response to a retransmitted probe may belong to
     /// any copy. It is late if it reaches `timeout`. `interval` is the time between probes.
     pub(in crate::engine) fn add_sample(
@@ -114,14 +109,6 @@ mod tests {
         assert_eq!(add(&mut meter, 1, 1, 1), Some(Change::Ended));
         assert_eq!(add(&mut meter, 2, 1, 1), None);
         assert_eq!(meter.allowance(START + MS * 500), Duration::ZERO);
-    }
-
-    #[test]
-    fn expired_episode_ends_once() {
-        let mut meter = Congestion::default();
-        add(&mut meter, 0, 2000, 2000);
-        let ends = [5999, 6000, 6001].map(|at| meter.end_if_expired(START + MS * at));
-        assert_eq!(ends, [false, true, false]);
     }
 
     #[test]

@@ -51,7 +51,7 @@ impl ElectionWatch {
                 let filter = Filter { kinds: kind::WARNING, ..Filter::default() };
                 store.hub.unsubscribe(SUBSCRIPTION);
                 store.subscribe(world.now, filter, &queue, SUBSCRIPTION, 0).expect("it is open");
-                // The first subscriber gets the earlier warnings, and with `SIM_LOG` that is the log.
+                // The first subscriber gets earlier warnings. With `SIM_LOG`, that is the log.
                 while queue.take(0, Some(Duration::ZERO), &|| world.now).is_ok() {}
                 queue
             });
