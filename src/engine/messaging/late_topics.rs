@@ -9,10 +9,10 @@ use std::sync::Arc;
 use crate::collections::hash::HashMap;
 use crate::engine::context::Context;
 use crate::engine::coordination::confirmation::LATE;
-use crate::engine::messaging::lanes::{Lanes, is_reachable};
+use crate::engine::messaging::lanes::{Lanes, is_reachable, report_gap};
 use crate::engine::messaging::merges::synced_at;
-use crate::model::LifeId;
 use crate::model::keys::TOPIC_PREFIX;
+use crate::model::{LifeId, MemberStatus};
 use crate::store::messages::buffer::Chunk;
 use crate::time::Time;
 
@@ -20,6 +20,14 @@ use crate::time::Time;
 pub(super) struct LateTopics {
     /// Recent joins. A member may open a topic before it joins, and is owed nothing until then.
     joined: HashMap<LifeId, Time>,
+}
+
+/// Reports the gap in the place of a peer that has left without ever receiving this node's topics.
+pub(super) fn on_late_peer_absent(cx: &Context, life: LifeId) {
+    let has_left = cx.members.claim(life).is_some_and(|claim| claim.status == MemberStatus::Left);
+    if has_left && cx.is_staying() && !cx.settings.message_grace.is_zero() {
+        report_gap(cx, life);
+    }
 }
 
 impl LateTopics {

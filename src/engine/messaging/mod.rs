@@ -131,6 +131,9 @@ impl Messaging {
         if is_reachable(cx, life) {
             return self.reunions.on_present(cx, &mut self.lanes, life);
         }
+        if self.listening.is_late(life) {
+            late_topics::on_late_peer_absent(cx, life);
+        }
         self.listening.on_absent(life);
         self.reunions.on_absent(cx, &mut self.lanes, life);
         cx.store.abandon_requests_to(life);

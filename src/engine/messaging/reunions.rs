@@ -238,7 +238,9 @@ impl Reunions {
         if !has_sent(cx) {
             return Vec::new();
         }
-        let absent = self.absent.keys().filter(|life| !self.kept.contains_key(*life));
+        // A member within its grace is skipped too once its topics have been removed.
+        let is_served = |life: LifeId| self.kept.contains_key(&life) && listens(cx, life);
+        let absent = self.absent.keys().filter(|life| !is_served(**life));
         let unrestored = self.returned.keys().filter(|life| !listens(cx, **life));
         let mut skipped: Vec<LifeId> = absent.chain(unrestored).copied().collect();
         skipped.sort_unstable();

@@ -332,6 +332,38 @@ fn topic_that_waits_in_the_socket_of_a_paused_sender_gets_a_gap() {
 }
 
 #[test]
+fn sender_that_leaves_without_ever_receiving_a_topic_causes_a_gap() {
+    for seed in seeds(4) {
+        let mut test = Test::with_grace(seed, GRACE, LARGE);
+        (0..4).filter(|node| *node != 1).for_each(|node| test.world.cuts.one_way(node, 1));
+        test.apps.listen(&mut test.world, 0);
+        test.apps.await_listening(&mut test.world, 0);
+        test.run(400 * MS);
+        assert_eq!(test.apps.send(&mut test.world, 1, To::Others, 8), Ok(2));
+        test.world.leave(1);
+        test.run(10 * SECOND);
+        assert!(test.apps.ledger.gaps_and_owed((1, 0)).0 > 0, "seed {seed}");
+    }
+}
+
+#[test]
+fn sender_that_leaves_names_a_listener_whose_topics_it_has_removed() {
+    for seed in seeds(4) {
+        let mut world = deployment(seed);
+        (world.base.message_grace, world.base.departed_grace) = (GRACE, 3 * SECOND);
+        let mut test = Test::in_world(seed, world, 4);
+        test.world.pause(3, 30 * SECOND);
+        // This message waits in the listener's socket, so the lane itself loses nothing.
+        assert_eq!(test.send(To::All, 8), Ok(3));
+        test.run(28 * SECOND);
+        assert_eq!(test.send(To::All, 8), Ok(2));
+        test.world.leave(0);
+        test.run(15 * SECOND);
+        assert!(test.gaps_and_owed(3).0 > 0, "seed {seed}");
+    }
+}
+
+#[test]
 fn joining_a_busy_topic_causes_no_gap() {
     for seed in seeds(4) {
         let mut test = Test::with_grace(seed, GRACE, LARGE);

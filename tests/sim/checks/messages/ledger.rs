@@ -37,6 +37,8 @@ pub struct Ledger {
     overflowed: BTreeSet<usize>,
     /// Messages for any one listener that have arrived.
     taken: BTreeSet<u64>,
+    /// Senders that have lacked a listener's topic for a while.
+    late: BTreeSet<Pair>,
     /// Requests with the nodes that have handled them, and that have refused them.
     handled: BTreeSet<(u64, usize)>,
     refused: BTreeSet<(u64, usize)>,
@@ -57,6 +59,12 @@ impl Ledger {
 
     pub fn overlook(&mut self, pair: Pair) {
         self.overlooked.insert(pair);
+    }
+
+    /// Notes that a listener may have stopped waiting for a sender. If that sender then leaves, the
+    /// listener cannot tell whether it has sent anything.
+    pub fn note_late(&mut self, pair: Pair) {
+        self.late.insert(pair);
     }
 
     pub fn give_up(&mut self, pair: Pair) {
@@ -179,6 +187,7 @@ impl Ledger {
                 || self.has_overflowed(pair.0)
                 || self.overlooked.contains(pair)
                 || self.met_late.contains(pair)
+                || self.late.contains(pair) && !runs(pair.0)
                 || pair.0 == pair.1 && self.was_absent(pair.1);
             ensure(stream.gaps == 0 || has_cause, || {
                 format!("a gap on {pair:?}, although both were always present")

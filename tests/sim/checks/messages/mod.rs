@@ -23,7 +23,7 @@ use rand::rngs::SmallRng;
 use rand::{RngCore, SeedableRng};
 
 use crate::run::SECOND;
-use crate::world::World;
+use crate::world::{SimNode, World};
 use history::History;
 use ledger::{Ledger, Pair};
 use strangers::Strangers;
@@ -32,6 +32,9 @@ use strangers::Strangers;
 pub const ORDERED: &str = "ordered";
 /// The topic of requests, and of messages to any one listener.
 pub const WORK: &str = "work";
+
+/// A listener waits for at least this long before it skips a peer that lacks its topic.
+const PROMPT: Duration = Duration::from_millis(100);
 
 /// Subscription IDs that no other check uses.
 const FIRST_SUBSCRIPTION: u64 = 1 << 30;
@@ -114,6 +117,12 @@ impl Messengers {
         }
     }
 
+    /// Lets a node confirm that its peers know its listeners, as `wait_listening` does.
+    pub fn await_listening(&self, world: &mut World, node: usize) {
+        world.nodes[node].store.request_listening();
+        world.after_set(node);
+    }
+
     pub fn listens(&self, node: usize) -> bool {
         self.apps.get(&node).is_some_and(|app| app.is_listening)
     }
@@ -183,6 +192,14 @@ impl Messengers {
                 self.strangers.on_serving(world.now, node);
             }
             let since = *self.synced_since.entry(node).or_insert(world.now);
+            if self.listens(node) && since + PROMPT <= world.now {
+                let key = format!("cluster:@{ORDERED}");
+                let lacks_topic = |other: &SimNode| {
+                    other.running() && other.store.entry(&key, world.nodes[node].nonce).is_none()
+                };
+                let late = world.nodes.iter().enumerate().filter(|(_, other)| lacks_topic(other));
+                late.for_each(|(other, _)| self.ledger.note_late((other, node)));
+            }
             let is_stranger = |other: &&usize| {
                 let knows = world.nodes[**other].store.members.get(world.nodes[node].nonce);
                 since + SECOND <= world.now && knows.is_none()

@@ -15,7 +15,10 @@ impl Run<'_> {
         members.retain(|node| !self.world.is_paused(*node));
         // Every fourth process only publishes.
         for node in members.iter().filter(|node| *node % 4 != 3) {
-            apps.listen(&mut self.world, *node);
+            if !apps.listens(*node) {
+                apps.listen(&mut self.world, *node);
+                apps.await_listening(&mut self.world, *node);
+            }
         }
         if let Err(why) = apps.poll(&mut self.world) {
             self.world.violations.push(format!("{why} (at {:.3} s)", self.world.seconds()));
