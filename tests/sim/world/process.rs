@@ -141,6 +141,8 @@ pub struct SimNode {
     pub leaving: bool,
     /// Time of the first call of [`World::leave`].
     pub leave_began: Option<Time>,
+    /// The nodes from which it was cut off at that time.
+    pub cut_off_at_leave: Vec<usize>,
     /// Time of the last fault that touched the node.
     pub disturbed: Time,
     /// See [`World::note_stale_members`].
@@ -373,6 +375,7 @@ impl World {
             ended: None,
             leaving: false,
             leave_began: None,
+            cut_off_at_leave: Vec::new(),
             disturbed: self.now,
             reintroduced: self.now,
             faults: 0,
@@ -493,7 +496,11 @@ impl World {
         let now = self.now;
         self.disturb(node);
         self.nodes[node].leaving = true;
-        self.nodes[node].leave_began.get_or_insert(now);
+        if self.nodes[node].leave_began.is_none() {
+            let is_cut = |n: &usize| !self.cuts.passes(node, *n) || !self.cuts.passes(*n, node);
+            self.nodes[node].cut_off_at_leave = (0..self.nodes.len()).filter(is_cut).collect();
+            self.nodes[node].leave_began = Some(now);
+        }
         self.nodes[node].note_clocks(now);
         for (seat, _) in &self.nodes[node].seats {
             self.leases.resign(now, &seat.name, node);

@@ -110,8 +110,15 @@ fn voter_sets(world: &World, name: &str, survivors: &BTreeSet<usize>) -> Vec<Vec
     let last_loss = newest.iter().filter(has_vanished).filter_map(ended).max();
     // A leaving voter may choose its delegate long before it exits. The checker cannot see it.
     let leave_began = |life| world.nodes[world.oracle.node(life)?].leave_began.or(ended(life));
+    // A leaving voter can delegate only to a voter that it reaches.
+    let was_isolated = |life| {
+        let cut_off = world.oracle.node(life).map_or(&[][..], |n| &world.nodes[n].cut_off_at_leave);
+        let mut staying = newest.iter().filter_map(|voter| world.oracle.node(voter));
+        !cut_off.is_empty() && staying.all(|n| !survivors.contains(&n) || cut_off.contains(&n))
+    };
     let describe = |life: &LifeId| match describe_voter(world, *life, survivors) {
         Voter::Left if leave_began(*life) < last_loss => Voter::LeftBeforeLoss,
+        Voter::Left if was_isolated(*life) => Voter::Crashed,
         voter => voter,
     };
     newest.sets().map(|set| set.iter().map(describe).collect()).collect()
