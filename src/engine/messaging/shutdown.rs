@@ -95,7 +95,7 @@ impl Messaging {
         let mut skipped = self.reunions.skipped(cx);
         skipped.retain(|life| may_run(*life));
         let ends = self.lanes.unacknowledged_ends().filter(|(life, _)| may_run(*life));
-        // A skipped member must not reach the end of its lane. Unlike `skipped`, ends are never cut.
+        // A skipped member must not reach its end. Unlike `skipped`, the ends are never left out.
         let ends: Vec<_> =
             ends.map(|(life, end)| (life, end + u64::from(skipped.contains(&life)))).collect();
         skipped.retain(|life| ends.iter().all(|(listed, _)| listed != life));
