@@ -167,6 +167,22 @@ fn rollout_behind_a_partition_gives_no_second_leader() {
 }
 
 #[test]
+fn leader_of_two_voters_hands_over_while_a_listed_host_is_silent() {
+    for seed in seeds(4) {
+        let mut world = World::new(seed, Network::default());
+        world.base.defaults = 2;
+        (0..3).for_each(|_| _ = start(&mut world));
+        world.run(20 * SECOND);
+        world.partition(&[the_leader(seed, &world)]);
+        world.run(LONG);
+        world.leave(the_leader(seed, &world));
+        world.run(3 * LEASE);
+        must(seed, check(&mut world));
+        assert_eq!(world.leaders(NAME).len(), 1, "seed {seed}");
+    }
+}
+
+#[test]
 fn pod_that_starts_behind_a_partition_starts_no_second_election() {
     for (seed, has_dns) in seeds(2).into_iter().zip([true, false]) {
         let mut world = deployment(seed, 1);

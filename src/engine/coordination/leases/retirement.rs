@@ -33,9 +33,12 @@ pub(super) struct Retirement {
 }
 
 /// Whether this node's vote in a set still needs a delegate. In a set of two, the other voter
-/// recovers by itself.
+/// recovers by itself, unless a registry bars that because it lists a silent address.
 fn needs_delegate(cx: &Context, set: &[LifeId], chosen: &[LifeId]) -> bool {
-    set.len() > 2 && set.contains(&cx.me()) && !chosen.iter().any(|life| set.contains(life))
+    let voters_min = if cx.settings.has_registry() { 2 } else { 3 };
+    set.len() >= voters_min
+        && set.contains(&cx.me())
+        && !chosen.iter().any(|life| set.contains(life))
 }
 
 /// The voters of the sets that still need a delegate.
