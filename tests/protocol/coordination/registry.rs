@@ -177,7 +177,7 @@ fn leader_of_two_voters_hands_over_while_a_listed_host_is_silent() {
         world.run(LONG);
         world.leave(the_leader(seed, &world));
         world.run(3 * LEASE);
-        must(seed, check(&mut world));
+        must(seed, check(&world));
         assert_eq!(world.leaders(NAME).len(), 1, "seed {seed}");
     }
 }
