@@ -182,26 +182,49 @@ pub fn flushed(world: &World, node: usize) -> Result<Versions, String> {
     Ok(written)
 }
 
-/// Whether the TTL of `wanted` has ended by the wall clock of `loader`. A file stores that end as
-/// a wall-clock time. So if A saves a value with 3 s left, and restarts with a clock that is 4 s
-/// further ahead, the value has expired.
-fn has_expired_in_file(world: &World, loader: &SimNode, key: &str, wanted: Version) -> bool {
-    let has_expired = |saver: &SimNode| {
-        let lead = Duration::from_millis(saver.back_ms.saturating_sub(loader.back_ms));
-        let saved = saver.store.shared_version(key).filter(|entry| version(entry) == wanted);
-        let ends_early = |it: Entry| it.is_visible(world.now) && !it.is_visible(world.now + lead);
-        saver.settings.saves_shared() && saved.is_some_and(ends_early)
-    };
-    loader.settings.saves_shared() && world.nodes.iter().any(has_expired)
+/// The versions in the files of all processes when an operation begins, each with the clock offset
+/// of its process. A process may overwrite a version after its successor has loaded it.
+#[derive(Debug)]
+pub struct Files(Vec<(u64, Entry)>);
+
+impl Files {
+    /// The files as they are now.
+    pub fn of(world: &World) -> Files {
+        let mut saved = Vec::new();
+        for node in world.nodes.iter().filter(|node| node.settings.saves_shared()) {
+            let keys = node.store.shared_keys().into_iter();
+            let entries = keys.filter_map(|key| node.store.shared_version(&key));
+            saved.extend(entries.map(|entry| (node.back_ms, entry)));
+        }
+        Files(saved)
+    }
+
+    /// Whether the TTL of `wanted` has ended by the wall clock of `loader`. A file stores that end
+    /// as a wall-clock time. So if A saves a value with 3 s left, and restarts with a clock that is
+    /// 4 s further ahead, the value has expired.
+    fn has_expired(&self, now: Time, loader: &SimNode, key: &str, wanted: Version) -> bool {
+        let has_expired = |(back_ms, saved): &(u64, Entry)| {
+            let lead = Duration::from_millis(back_ms.saturating_sub(loader.back_ms));
+            let is_wanted = saved.key() == key && version(saved) == wanted;
+            is_wanted && !saved.head().deleted && !saved.is_visible(now + lead)
+        };
+        let is_visible = loader.store.shared_version(key).is_some_and(|it| it.is_visible(now));
+        loader.settings.saves_shared() && !is_visible && self.0.iter().any(has_expired)
+    }
 }
 
 /// Checks after an operation that each of the `promised` versions is at some running member.
-pub fn survived(world: &World, promised: &Versions, operation: &str) -> Result<(), String> {
+pub fn survived(
+    world: &World,
+    promised: &Versions,
+    files: &Files,
+    operation: &str,
+) -> Result<(), String> {
     let members = world.members();
     let lost = promised.iter().find(|(key, wanted)| {
         !members.iter().map(|n| &world.nodes[*n]).any(|node| {
             has_reached(world, node, key, **wanted)
-                || has_expired_in_file(world, node, key, **wanted)
+                || files.has_expired(world.now, node, key, **wanted)
         })
     });
     lost.map_or(Ok(()), |(key, _)| {
@@ -341,10 +364,14 @@ mod tests {
         let mut world = cluster_with_value();
         let promised = common_versions(&world);
         world.kill(0);
-        assert!(survived(&world, &promised, "Rollout").is_ok());
+        assert!(survived(&world, &promised, &Files::of(&world), "Rollout").is_ok());
         world.kill(1);
         world.start("next", &[], |_| ());
-        assert!(survived(&world, &promised, "Rollout").unwrap_err().starts_with("operations"));
+        assert!(
+            survived(&world, &promised, &Files::of(&world), "Rollout")
+                .unwrap_err()
+                .starts_with("operations")
+        );
     }
 
     #[test]
@@ -355,11 +382,13 @@ mod tests {
             let old = world.spawn_from_disk(start(4000), Disk::new(), |_| ());
             world.run(SECOND);
             write(&mut world, old, "k", Some((b"v", ttl.map(|ttl| ttl * SECOND)))).unwrap();
-            let promised = saved_versions(&world);
-            world.kill(old);
+            let (promised, files) = (saved_versions(&world), Files::of(&world));
             let disk = if has_file_content { world.disk(old) } else { Disk::new() };
+            // As in a reload, the old process writes after the new one has read the file.
+            write(&mut world, old, "k", Some((b"later", None))).unwrap();
+            world.kill(old);
             world.spawn_from_disk(start(0), disk, |_| ());
-            survived(&world, &promised, "FullRestart").is_ok()
+            survived(&world, &promised, &files, "Reload").is_ok()
         };
         assert!(survives(Some(3), true));
         assert!(!survives(Some(5), false));
@@ -378,7 +407,7 @@ mod tests {
         let promised = saved_versions(&world);
         world.kill(old);
         world.spawn_from_disk(start(), outdated, |_| ());
-        assert!(survived(&world, &promised, "FullRestart").is_err());
+        assert!(survived(&world, &promised, &Files::of(&world), "FullRestart").is_err());
     }
 
     #[test]

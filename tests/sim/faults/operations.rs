@@ -13,7 +13,7 @@ use rand::seq::SliceRandom;
 use super::Fault;
 use super::adversary::Run;
 use super::inject::Undo;
-use crate::checks::durability::{self, Versions};
+use crate::checks::durability::{self, Files, Versions};
 use crate::checks::journals::KEEP;
 use crate::run::MS;
 use crate::world::{Latency, Start, World};
@@ -43,6 +43,7 @@ impl Run<'_> {
             true => durability::saved_versions(&self.world),
             false => durability::common_versions(&self.world),
         };
+        let files = Files::of(&self.world);
         self.take_handed_off();
         let result = match operation {
             Fault::Rollout => self.rollout(),
@@ -63,7 +64,7 @@ impl Run<'_> {
             let name = format!("{operation:?}");
             let finished = result.clone().map_err(|why| format!("operations: {name}: {why}"));
             let checked =
-                finished.and_then(|_| durability::survived(&self.world, &promised, &name));
+                finished.and_then(|_| durability::survived(&self.world, &promised, &files, &name));
             self.world.violations.extend(checked.err());
         }
         result.unwrap_or(true)
