@@ -34,7 +34,7 @@ pub(super) enum Effect {
     Returned,
     /// A voter that an election needs has terminated. The seeds may lead to its replacement.
     VoterTerminated,
-    /// A voter has not answered a failed election round.
+    /// An election needs to know whether a member that is listed as alive still runs.
     VoterSilent(LifeId),
     /// A member has failed a regular probe of this node, or has refused its connection.
     Unreachable(LifeId),

@@ -243,6 +243,30 @@ fn isolated_voter_finds_the_successors_of_a_rollout_before_it_leads() {
     }
 }
 
+/// The sleeper reads a voter set from its socket while it still lists the former process of the
+/// only voter that remains. That process is no successor, and proves nothing about the voter.
+#[test]
+fn paused_candidate_does_not_take_a_restarted_voter_for_its_predecessor() {
+    for seed in seeds(8) {
+        let (mut world, leader) = elected(seed, 3, auto(SECOND));
+        let [sleeper, old] = [1, 2].map(|n| (leader + n) % 3);
+        world.pause(sleeper, 40 * SECOND);
+        world.run(30 * SECOND);
+        world.lose_host(old);
+        let id = world.nodes[old].id.clone();
+        let new = world.start(&id, &[leader], |_| ());
+        world.stand(new, NAME, auto(SECOND)).unwrap();
+        world.cuts.one_way(new, sleeper);
+        world.cuts.one_way(sleeper, new);
+        world.run(5 * SECOND);
+        world.resign(leader, NAME);
+        world.run(5 * SECOND + 10 * MS);
+        world.leave(leader);
+        world.run(30 * SECOND);
+        assert_eq!(the_leader(seed, &world), new, "seed {seed}");
+    }
+}
+
 #[test]
 fn late_candidate_learns_from_a_former_one_which_voters_have_terminated() {
     let (mut world, leader) = elected(0, 3, auto(SECOND));

@@ -13,6 +13,7 @@ use super::field::Field;
 use super::granter::round_time;
 use super::quorum::Evidence;
 use crate::engine::context::Context;
+use crate::engine::effects::Effect;
 use crate::engine::link::outbox::Target;
 use crate::model::{LifeId, MemberStatus, Voters};
 use crate::time::Time;
@@ -108,6 +109,26 @@ impl Peer {
         };
         self.is_unlisted = !self.is_present() && cx.members.registry.has_ended(life, self.lease);
     }
+}
+
+/// Whether a running member has the ID or the address of a voter that has been unreachable `since`.
+///
+/// The member list alone does not prove that. Suppose that A restarts and becomes a voter while B
+/// is paused. B then still lists A's old process as alive, and must not take it for the successor
+/// of the new one. So the member must have been heard well after `since`, and is probed until then.
+fn is_replaced(cx: &mut Context, voter: &VoterIdentity, since: Time) -> bool {
+    let proven_from = cx.now.back(cx.clocks.steady.since(since)) + cx.settings.probe_timeout;
+    let namesakes = cx.members.iter().filter(|(life, member)| {
+        let claim = &member.claim;
+        *life != voter.life
+            && claim.status == MemberStatus::Alive
+            && (claim.address == voter.address || claim.life.id == voter.id)
+    });
+    let (running, unproven): (Vec<_>, Vec<_>) = namesakes
+        .map(|(life, member)| (life, member.peer.contact().heard))
+        .partition(|(life, heard)| *life == cx.me() || *heard >= proven_from);
+    unproven.into_iter().for_each(|(life, _)| cx.effects.push(Effect::VoterSilent(life)));
+    !running.is_empty()
 }
 
 /// The other participants of one election.
@@ -298,18 +319,16 @@ impl Peers {
     /// Checks whether unreachable voters have exited. The failure detector loses interest in a dead
     /// member, so it would miss a hung process that its supervisor kills later.
     pub(super) fn probe(&mut self, cx: &mut Context, voters: &Voters) {
-        let known = self.unreachable(voters).filter_map(|(_, peer)| peer.identity.clone());
-        for VoterIdentity { life, id, address } in known.collect::<Vec<_>>() {
-            let is_replaced = cx.members.iter().any(|(other, member)| {
-                let claim = &member.claim;
-                other != life
-                    && claim.status == MemberStatus::Alive
-                    && (claim.address == address || claim.life.id == id)
-            });
-            if is_replaced {
-                self.on_refused(cx, address);
+        let known = self.unreachable(voters).filter_map(|(_, peer)| match peer.liveness {
+            Liveness::Unreachable(since) => Some((peer.identity.clone()?, since)),
+            _ => None,
+        });
+        for (voter, since) in known.collect::<Vec<_>>() {
+            if is_replaced(cx, &voter, since) {
+                self.on_refused(cx, voter.address);
             } else if cx.settings.tcp_probes {
-                cx.connect(Target { address, nonce: life }, cx.settings.probe_timeout);
+                let target = Target { address: voter.address, nonce: voter.life };
+                cx.connect(target, cx.settings.probe_timeout);
             }
         }
     }
