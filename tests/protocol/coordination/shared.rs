@@ -213,6 +213,26 @@ fn newcomer_prefers_any_synced_member_to_a_banned_one() {
     }
 }
 
+/// The newcomer has none of the young member's entries yet, and so cannot tell its release.
+#[test]
+fn newcomer_prefers_a_young_synced_member_to_a_banned_one() {
+    for seed in seeds(4) {
+        let mut world = at_rest(seed, Network::default(), 2);
+        world.call(0, |engine, now| engine.ban(now, "m1")).unwrap();
+        share(&mut world, 0, "k", "v");
+        world.run(SECOND);
+        let young = world.start("young", &[0], |_| ());
+        assert!(world.run_until(10 * SECOND, MS, |w| w.nodes[young].store.is_synced()));
+        world.pause(young, SECOND);
+        world.leave(0);
+        world.run(100 * MS);
+        world.kill(0);
+        let node = world.start("newcomer", &[1], |_| ());
+        assert!(world.run_until(10 * SECOND, MS, |w| w.nodes[node].store.is_synced()));
+        assert!(read(&world, node).contains_key("k"), "seed {seed}");
+    }
+}
+
 #[test]
 fn banned_members_alone_do_not_block_a_newcomer() {
     let mut world = cluster_with_a_ban(0);

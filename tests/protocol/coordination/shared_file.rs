@@ -7,7 +7,7 @@ use cluster_gossip::store::events::hub::{Filter, Subject};
 use cluster_gossip::store::events::queue::Queue;
 use gossip_sim::checks::shared::{carriers, read, write};
 use gossip_sim::run::{MS, SECOND, at_rest, seeds};
-use gossip_sim::world::{Disk, Network, Start, World};
+use gossip_sim::world::{Disk, Latency, Network, Start, World};
 
 fn share(world: &mut World, node: usize, key: &str, value: &str) {
     write(world, node, key, Some((value.as_bytes(), None))).unwrap();
@@ -37,6 +37,31 @@ fn start(world: &mut World, disk: Disk) -> usize {
     let seeds = world.members().iter().map(|n| world.nodes[*n].address.to_string()).collect();
     let id = format!("n{}", world.nodes.len());
     world.spawn_from_disk(Start { id, seeds, ..Start::default() }, disk, |_| ())
+}
+
+/// The two nodes are equal until the first one bootstraps and publishes its file. Its new stage can
+/// overtake an answer that reports this equality.
+#[test]
+fn equality_from_before_a_bootstrap_does_not_make_a_node_synced() {
+    let mut writer = World::new(0, Network::default());
+    start(&mut writer, Disk::new());
+    writer.run(SECOND);
+    share(&mut writer, 0, "k", "v");
+    for seed in seeds(300) {
+        let latency = Latency::exponential(MS, 60 * MS);
+        let mut world = World::new(seed, Network { latency, ..Network::default() });
+        (world.base.rumors, world.base.probe_interval) = (false, 100 * MS);
+        let stale = world.start("stale", &[], |_| ());
+        world.kill(stale);
+        let seeds = vec![world.nodes[stale].address.to_string()];
+        let first = Start { id: "first".into(), seeds, ..Start::default() };
+        let first = world.spawn_from_disk(first, writer.disk(0), |_| ());
+        let second = world.start("second", &[stale, first], |_| ());
+        assert!(world.run_until(30 * SECOND, MS, |w| w.nodes[second].store.is_synced()));
+        if world.nodes[first].store.is_synced() {
+            assert_eq!(table(&world, second), "k=v", "seed {seed}");
+        }
+    }
 }
 
 fn forgetful_world(seed: u64) -> World {

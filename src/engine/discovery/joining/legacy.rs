@@ -29,8 +29,10 @@ fn states_stage(cx: &Context, member: &Member) -> bool {
 pub(super) fn legacy_cutoff(cx: &Context, joining: &Joining) -> Time {
     let established = cx.now.back(ESTABLISHED_AFTER);
     // The oldest member counts even if it misses answers, because many joining nodes keep it busy.
-    let others = cx.members.others().map(|(_, m)| m);
+    // A banned member must not keep younger members from counting, because they outrank it.
+    let others = cx.members.others().filter(|(life, _)| !cx.store.members.is_banned(*life));
     let alive = others
+        .map(|(_, m)| m)
         .filter(|m| m.claim.status == MemberStatus::Alive && m.claim.stage == JoinStage::Synced);
     let Some(oldest) = alive.min_by_key(|m| m.claim.since) else {
         // The last source may be a member that is leaving, and flushes its state to this node.

@@ -42,7 +42,7 @@ const PENDING: u64 = u64::MAX;
 fn is_source(cx: &Context, member: &Member, cutoff: Time) -> bool {
     let is_banned = |member: &Member| cx.store.members.is_banned(member.claim.nonce);
     let is_better = |other: &Member| {
-        other.is_present() && counts_as_synced(cx, other, cutoff) && !is_banned(other)
+        other.is_present() && other.claim.stage == JoinStage::Synced && !is_banned(other)
     };
     counts_as_synced(cx, member, cutoff)
         && !(is_banned(member) && cx.members.others().any(|(_, other)| is_better(other)))
@@ -140,9 +140,10 @@ impl Readiness {
             (self.ballot, self.claims) = Default::default();
             return;
         }
-        match cx.members.get(life).filter(|member| member.is_present()) {
-            Some(member) => self.claims.insert(life, member.position()),
-            None => self.claims.remove(&life),
+        // The member's own position would not do, because it has none until its entries arrive.
+        match cx.members.get(life).is_some_and(Member::is_present) {
+            true => self.claims.insert(life, cx.members.changes.head()),
+            false => self.claims.remove(&life),
         };
         if cx.members.synced_peers() == 0 {
             cx.timers.hasten(Timer::Readiness, self.next.max(cx.now));
