@@ -6,7 +6,7 @@
 //! all entries have arrived that could decide it. A repair is a reset of entries that are complete
 //! but differ from the owner's.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound::{Excluded, Included};
 
 use crate::engine::log::Log;
@@ -15,6 +15,9 @@ use crate::store::Store;
 use crate::time::Time;
 use crate::wire::segment::Segment;
 
+/// Maximum number of segments that wait for an earlier one: more than a burst of datagrams has.
+const AHEAD_MAX: usize = 256;
+
 /// A reset that is under way.
 #[derive(Debug, Default)]
 pub(super) struct Reset {
@@ -22,6 +25,8 @@ pub(super) struct Reset {
     pub floor: u64,
     /// Last number of the stream so far.
     pub pos: u64,
+    /// The segments that have overtaken another, by their start, each with its end and its doubts.
+    pub ahead: BTreeMap<u64, (u64, Doubts)>,
     /// Fetches held entries again, because some differ from the owner's.
     pub is_repair: bool,
     /// Entries were refused for lack of memory since it began.
@@ -35,6 +40,20 @@ pub(super) struct Reset {
 }
 
 impl Reset {
+    /// Counts a segment as soon as all earlier ones have arrived.
+    fn add(&mut self, from: u64, to: u64, doubts: Doubts) {
+        self.ahead.insert(from, (to, doubts));
+        while let Some(next) = self.ahead.first_entry().filter(|next| *next.key() <= self.pos) {
+            let (to, doubts) = next.remove();
+            self.doubts.seqs.extend(doubts.seqs);
+            self.doubts.end = self.doubts.end.max(doubts.end);
+            self.pos = self.pos.max(to);
+        }
+        if self.ahead.len() > AHEAD_MAX {
+            self.ahead.pop_last();
+        }
+    }
+
     /// Follows a higher floor. Entries listed so far may have been deleted and collected since. The
     /// reset begins again, unless all these deletes have arrived beside it.
     pub(super) fn raise_floor(&mut self, floor: u64) {
@@ -112,15 +131,14 @@ impl Log {
         if head.floor > reset.floor {
             reset.raise_floor(head.floor);
         }
-        if head.from > reset.pos || head.to <= reset.pos {
+        let from = head.from.max(reset.pos);
+        if head.to <= from {
             return;
         }
         let listed: BTreeSet<u64> = segment.entries().map(|e| e.seq).collect();
-        let passed =
-            self.items.range((Excluded(reset.pos), Included(head.to))).map(|(seq, _)| *seq);
-        reset.doubts.seqs.extend(passed.filter(|seq| !listed.contains(seq)));
-        reset.doubts.end = reset.doubts.end.max(head.end);
-        reset.pos = head.to;
+        let passed = self.items.range((Excluded(from), Included(head.to))).map(|(seq, _)| *seq);
+        let seqs = passed.filter(|seq| !listed.contains(seq)).collect();
+        reset.add(from, head.to, Doubts { seqs, end: head.end });
     }
 
     /// Completes a reset that has reached its floor.

@@ -541,6 +541,21 @@ fn reset_keeps_keys_that_may_return() {
 }
 
 #[test]
+fn reset_that_arrives_in_reverse_order_needs_no_retransmission() {
+    let (mut owner, mut receiver) = behind();
+    // The floor rises above all earlier writes, so the reset spans several datagrams.
+    owner.store.delete(at(3), "more11").unwrap();
+    owner.drain();
+    assert!(owner.log.collect(at(4), Duration::ZERO, 0, &owner.store));
+    let bodies = segments(&owner.log, &receiver.log, 1200, at(4));
+    assert!(bodies.len() > 3, "it must come in pieces");
+    bodies.iter().rev().for_each(|body| _ = receiver.apply(body, at(4)));
+    assert_eq!(receiver.log.held(), owner.log.held());
+    assert!(receiver.store.entry("goes", OWNER).is_none());
+    assert_eq!(receiver.log.size(), owner.log.size());
+}
+
+#[test]
 fn reset_served_by_two_members_completes() {
     let (mut owner, mut receiver) = behind();
     let mut other = Receiver { store: store(), log: Log::default() };
@@ -684,7 +699,8 @@ fn entry_ahead_of_reset_outlives_older_statement() {
         builder.set_end(to);
         builder.finish(to)
     };
-    receiver.apply(&reset(4, 5, "k2", 5), at(1));
+    // A gap remains below this entry, so the reset ends without counting it.
+    receiver.apply(&reset(5, 6, "k2", 6), at(1));
     // The highest entry would count as held, unless a higher number does.
     receiver.apply(&of_entries(9, 10, &[]), at(1));
     receiver.apply(&reset(0, 4, "k1", 4), at(1));
