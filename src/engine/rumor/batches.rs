@@ -117,7 +117,8 @@ impl BatchRumors {
         let bytes = cx.members.peer_count() * RUMOR_BYTES_MAX * TREE_FANOUT;
         let timeout = cx.pace.flight_timeout(cx.now, Duration::from_secs_f64(bytes as f64 / RATE));
         let me = cx.me();
-        cx.pace.controller.on_sent(cx.now, SentRumor { to, rtt: None, timeout }, &[me]);
+        let rumor = SentRumor { to, rtt: None, round_trips: 1, timeout };
+        cx.pace.controller.on_sent(cx.now, rumor, &[me]);
     }
 
     /// Sends single entries of this node ahead of those before them. In batches of its own, because

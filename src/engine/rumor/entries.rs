@@ -78,6 +78,11 @@ impl News {
         }
     }
 
+    /// The round trips until its acknowledgement, without congestion.
+    pub(super) fn round_trips(&self) -> u32 {
+        if self.span.bytes > push::SEGMENT_MAX { push::STREAM_ROUND_TRIPS } else { 1 }
+    }
+
     fn is_large(&self) -> bool {
         matches!(self.content, Content::Large(..))
     }

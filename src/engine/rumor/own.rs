@@ -127,13 +127,14 @@ impl OwnEntries {
     fn spread(&mut self, cx: &mut Context, ways: &mut Ways<'_>, news: News, to: u64) {
         self.sent = to;
         cx.counters.rumors_started += 1;
+        let round_trips = news.round_trips();
         let hops = ways.hops.spread(cx, Branch::Root, Arc::new(news)).unwrap_or_default();
         let receivers: Vec<LifeId> = hops.into_iter().map(|(peer, _)| peer).collect();
         let timeouts = receivers.iter().map(|peer| cx.timeout(*peer, Wait::Repeat));
         let queued = cx.pace.controller.uplink.queue_allowance(cx.now);
         let timeout = timeouts.max().unwrap_or(Duration::ZERO) + queued;
         let rtt = Some(cx.members.usual_rtt(cx.me()).unwrap_or(RTT_UNMEASURED));
-        cx.pace.controller.on_sent(cx.now, SentRumor { to, rtt, timeout }, &receivers);
+        cx.pace.controller.on_sent(cx.now, SentRumor { to, rtt, round_trips, timeout }, &receivers);
         // Members that have stopped responding must not cost a timeout for each rumor.
         for peer in receivers {
             if !cx.members.get(peer).is_some_and(|member| member.acknowledges()) {

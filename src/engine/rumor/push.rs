@@ -27,7 +27,7 @@ const BURST_MAX: usize = 512 << 10;
 const STREAMS_MAX: usize = 64;
 
 /// Round trips that a stream may need without congestion, for its handshake and slow start.
-const STREAM_ROUND_TRIPS: u32 = 5;
+pub(super) const STREAM_ROUND_TRIPS: u32 = 5;
 
 /// The sequence numbers (after, to] of an owner, and the size of their entries in bytes.
 #[derive(Clone, Copy, Debug)]

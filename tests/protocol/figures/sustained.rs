@@ -168,6 +168,31 @@ fn steady_writer_across_zones_is_fast_again_after_a_burst() {
     });
 }
 
+/// 100 ms of this load go on a stream, whose slow start takes several RTTs, and for a while only
+/// the writer's neighbor responds. If either made rumors overdue, the write backlog would not end.
+#[test]
+#[ignore = "slow"]
+fn steady_writer_on_a_wan_is_fast_again_after_a_slow_link() {
+    figures::check(3, |seed, figures| {
+        for (regions, rate) in [("35,30,20", 1200), ("30,20,35", 2000)] {
+            let mut world = World::new(seed, Network::default());
+            world.regions = Regions::parse(regions).unwrap();
+            (world.events, world.most_datagrams, world.most_between_two) = (0, 50_000, 50_000);
+            cluster(&mut world, 4);
+            converge(&mut world, seed, 60 * SECOND);
+            world.run(10 * SECOND);
+            let load = Load { writers: 1, size: 1000, rate };
+            let before = load.run(&mut world, SECOND).p50;
+            world.net.uplink = Some(Uplink { rate: 450e3, queue: 100 * MS });
+            load.run(&mut world, SECOND);
+            world.net = Network::default();
+            load.run(&mut world, 4 * SECOND);
+            let growth = load.run(&mut world, SECOND).p50.div_duration_f64(before);
+            figures.below(&format!("{rate}/s: growth of p50"), growth, 1.5);
+        }
+    });
+}
+
 /// The members keep up with the steady load, but 50 ms of it at once would queue at their sockets.
 #[test]
 #[ignore = "slow"]

@@ -27,6 +27,8 @@ pub(in crate::engine) struct SentRumor {
     /// The RTT to assume until a rumor is acknowledged. `None`: it goes through a collector. Such a
     /// rumor is overdue at once, because a collector keeps few segments of one owner.
     pub rtt: Option<Duration>,
+    /// The round trips that it needs without congestion: more than one on a stream.
+    pub round_trips: u32,
     /// Time after which its acknowledgement is probably lost.
     pub timeout: Duration,
 }
@@ -54,9 +56,16 @@ impl OpenRumor {
         };
         let Some((_, known)) = self.receivers.iter_mut().find(is_peer) else { return false };
         *known = response;
-        let count = |wanted| self.receivers.iter().filter(|(_, known)| *known == wanted).count();
-        let acknowledged = count(Response::Acknowledged);
-        acknowledged >= ((acknowledged + count(Response::Awaited)) * 3 / 4).max(1)
+        self.has_quorum(self.receivers.len() - self.count(Response::Silent))
+    }
+
+    /// Whether three quarters of `receivers` members have acknowledged it.
+    fn has_quorum(&self, receivers: usize) -> bool {
+        self.count(Response::Acknowledged) >= (receivers * 3 / 4).max(1)
+    }
+
+    fn count(&self, response: Response) -> usize {
+        self.receivers.iter().filter(|(_, known)| *known == response).count()
     }
 
     fn expires(&self) -> Time {
@@ -104,7 +113,11 @@ impl AckClock {
     ) -> Option<Duration> {
         let newest = self.record(peer, Response::Acknowledged, highest)?;
         let sample = newest.rumor.rtt.and(Some(now.since(newest.sent)))?;
-        self.add_rtt_sample(now, sample);
+        // If the distant receivers are silent, a near one completes the rumor. With its time as the
+        // minimum, every rumor would be overdue once the distant receivers are back.
+        if newest.has_quorum(newest.receivers.len()) {
+            self.add_rtt_sample(now, sample);
+        }
         Some(sample)
     }
 
@@ -138,10 +151,9 @@ impl AckClock {
     pub(in crate::engine) fn blocked_until(&self, now: Time) -> Option<Time> {
         let (oldest, newest) = (self.open.front()?, self.open.back()?);
         let measured = self.rtt_min.into_iter().flatten().min();
-        let is_overdue = oldest
-            .rumor
-            .rtt
-            .is_none_or(|assumed| now.since(oldest.sent) > measured.unwrap_or(assumed) * 5 / 4);
+        let is_overdue = oldest.rumor.rtt.is_none_or(|assumed| {
+            now.since(oldest.sent) > measured.unwrap_or(assumed) * oldest.rumor.round_trips * 5 / 4
+        });
         (is_overdue && self.acked_since_send < ACKS_PER_RUMOR).then(|| newest.expires())
     }
 

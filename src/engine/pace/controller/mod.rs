@@ -6,9 +6,9 @@
 //!
 //! - **When** ([`Controller::permit`]): at once, unless a rumor is overdue. That is when fewer than
 //!   three quarters of its receivers have acknowledged it after 1.25 times the shortest recent
-//!   acknowledgement time ([`AckClock`]), or while it is with a collector. One rumor then follows
-//!   every two acknowledged ones, and after a timeout one datagram probes. Dense writes share a
-//!   rumor per [`COALESCE_TIME`].
+//!   acknowledgement time for each round trip that it needs ([`AckClock`]), or while it is with a
+//!   collector. One rumor then follows every two acknowledged ones, and after a timeout one
+//!   datagram probes. Dense writes share a rumor per [`COALESCE_TIME`].
 //! - **How many** ([`Permit::amount`]): all that wait. A backlog is announced instead, and members
 //!   pull it: [`BACKLOG_BYTES`] while a rumor is overdue, or else more than about twice as much.
 //! - **To how many members** ([`Controller::fanout`]): the fanout that is fastest within the push

@@ -8,7 +8,7 @@ const TIMEOUT: Duration = Duration::from_millis(100);
 const PEERS: [LifeId; 4] = [LifeId(1), LifeId(2), LifeId(3), LifeId(4)];
 
 fn send(controller: &mut Controller, now: Time, to: u64, rtt: Duration) {
-    let rumor = SentRumor { to, rtt: Some(rtt), timeout: TIMEOUT + 4 * rtt };
+    let rumor = SentRumor { to, rtt: Some(rtt), round_trips: 1, timeout: TIMEOUT + 4 * rtt };
     controller.on_sent(now, rumor, &PEERS);
 }
 
@@ -56,6 +56,25 @@ fn silent_members_leave_the_quorum_but_one_must_acknowledge() {
     assert_ne!(controller.permit(now), Permit::All);
     ack(&mut controller, now, &PEERS[..1], 1);
     assert_eq!(controller.permit(now), Permit::All);
+}
+
+#[test]
+fn near_receiver_does_not_set_the_rtt_while_the_distant_ones_are_silent() {
+    let mut controller = Controller::default();
+    send(&mut controller, START, 1, 40 * MS);
+    PEERS[1..].iter().for_each(|peer| controller.clock.on_silent(*peer));
+    ack(&mut controller, START + MS, &PEERS[..1], 1);
+    send(&mut controller, START + MS, 2, 40 * MS);
+    assert_eq!(controller.permit(START + 40 * MS), Permit::All);
+}
+
+#[test]
+fn rumor_on_a_stream_is_overdue_only_after_its_round_trips() {
+    let mut controller = Controller::default();
+    let rumor = SentRumor { to: 1, rtt: Some(4 * MS), round_trips: 5, timeout: TIMEOUT };
+    controller.on_sent(START, rumor, &PEERS);
+    assert_eq!(controller.permit(START + 25 * MS), Permit::All);
+    assert_ne!(controller.permit(START + 26 * MS), Permit::All);
 }
 
 #[test]
