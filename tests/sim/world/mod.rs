@@ -430,6 +430,12 @@ impl World {
         self.agenda.add(self.now + way, SimEvent::Datagram { to, from, bytes });
     }
 
+    /// When all uplinks have sent what they have queued. Queued bytes keep the rate at which they
+    /// were queued, so a slow uplink outlasts its fault until then.
+    pub fn uplinks_drained(&self) -> Time {
+        self.uplinks.values().map(network::Backlog::end).fold(self.now, Time::max)
+    }
+
     /// Time that a packet spends on its sender's uplink; `None` if it is dropped there.
     fn uplink_delay(
         &mut self,

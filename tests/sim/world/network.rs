@@ -140,6 +140,11 @@ pub(super) struct Backlog {
 }
 
 impl Backlog {
+    /// When the last queued byte has left.
+    pub(super) fn end(&self) -> Time {
+        self.all
+    }
+
     /// Queues a packet. Returns the time until it has been sent, or `None` if it is dropped.
     pub(super) fn add(
         &mut self,

@@ -118,6 +118,8 @@ pub struct SimNode {
     pub host_lost: bool,
     /// After its end a TCP server of another program has its port, and answers nothing.
     pub port_taken: bool,
+    /// The start and the end of its last pause.
+    asleep_since: Time,
     pub(super) asleep_until: Time,
     /// Time that the process needs for each packet.
     pub work: Duration,
@@ -359,6 +361,7 @@ impl World {
             flags,
             host_lost: false,
             port_taken: false,
+            asleep_since: START,
             asleep_until: START,
             work: Duration::ZERO,
             due_write: None,
@@ -516,6 +519,9 @@ impl World {
         self.log(format_args!("{}#{node}: pauses for {d:?}", self.nodes[node].id));
         let until = self.now + d;
         self.disturb(node);
+        if self.nodes[node].asleep_until <= self.now {
+            self.nodes[node].asleep_since = self.now;
+        }
         if self.nodes[node].asleep_until < until {
             self.nodes[node].asleep_until = until;
             self.agenda.add(until, SimEvent::Awake { node });
@@ -542,6 +548,13 @@ impl World {
     pub fn has_slept_through_leave(&self, node: usize) -> bool {
         let node = &self.nodes[node];
         node.leave_began.is_some_and(|at| at + node.settings.leave_timeout <= node.asleep_until)
+    }
+
+    /// Whether a process has started and ended during the last pause of `sleeper`.
+    pub fn has_slept_through_life(&self, sleeper: usize, process: usize) -> bool {
+        let (sleeper, process) = (&self.nodes[sleeper], &self.nodes[process]);
+        sleeper.asleep_since <= process.started
+            && process.ended.is_some_and(|at| at <= sleeper.asleep_until)
     }
 
     pub fn is_paused(&self, node: usize) -> bool {

@@ -5,8 +5,8 @@ use std::sync::OnceLock;
 
 use cluster_gossip::wire::compress::decompress;
 use cluster_gossip::wire::frame::Frame;
-use cluster_gossip::wire::packet;
 use cluster_gossip::wire::segment::{Segment, WireEntry};
+use cluster_gossip::wire::{packet, sealed};
 
 use super::World;
 
@@ -33,9 +33,28 @@ impl World {
         let way = if stream { "stream" } else { "datagram" };
         let target = self.at(to).map_or("nobody", |n| &self.nodes[n].id);
         println!("{:.6} s, {} to {target}, {way}:", self.seconds(), self.nodes[sender].id);
-        if let Ok((_, frames)) = packet::open(bytes, packet::cluster_tag(&self.base.cluster)) {
+        if let Some(plain) = self.decrypt(sender, stream, bytes) {
+            print(packet::frames(&plain));
+        } else if let Ok((_, frames)) = packet::open(bytes, packet::cluster_tag(&self.base.cluster))
+        {
             print(frames);
         }
+    }
+
+    /// The frames of an encrypted packet, if its sender still has the key.
+    fn decrypt(&self, sender: usize, stream: bool, bytes: &[u8]) -> Option<Vec<u8>> {
+        let cluster = &self.base.cluster;
+        let head = sealed::read_head(bytes, packet::cluster_tag(cluster)).ok();
+        let head = head.filter(|_| sealed::is_sealed(bytes))?;
+        let key = self.nodes[sender].settings.keys.iter().find(|key| key.id() == head.key)?;
+        let (root, mut plain) = (sealed::Root::new(key, cluster), Vec::new());
+        let is_open = match stream {
+            true => root.open_message(bytes, &mut plain),
+            false => {
+                sealed::open_datagram(&root.datagrams(head.sender, head.salt), bytes, &mut plain)
+            }
+        };
+        is_open.then_some(plain)
     }
 }
 

@@ -194,8 +194,11 @@ impl Messengers {
             let since = *self.synced_since.entry(node).or_insert(world.now);
             if self.listens(node) && since + PROMPT <= world.now {
                 let key = format!("cluster:@{ORDERED}");
+                // The listener also waits for a peer that has exited without its knowledge.
                 let lacks_topic = |other: &SimNode| {
-                    other.running() && other.store.entry(&key, world.nodes[node].nonce).is_none()
+                    let status = world.nodes[node].store.members.status(other.nonce);
+                    (other.running() || status.is_present())
+                        && other.store.entry(&key, world.nodes[node].nonce).is_none()
                 };
                 let late = world.nodes.iter().enumerate().filter(|(_, other)| lacks_topic(other));
                 late.for_each(|(other, _)| self.ledger.note_late((other, node)));

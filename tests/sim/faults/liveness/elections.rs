@@ -134,8 +134,15 @@ fn describe_voter(world: &World, life: LifeId, survivors: &BTreeSet<usize>) -> V
     // The registry releases only a voter that it is known to have listed.
     let mut witnesses = survivors.iter().filter_map(|other| world.registry.witnessed.get(other));
     let is_released = node.settings.has_registry() && witnesses.any(|of| of.contains(&number));
+    // A paused survivor may read a voter set from its socket, but not the IDs or addresses in it.
+    let has_slept = |other: &usize| world.has_slept_through_life(*other, number);
+    let is_later = |other: &usize| node.ended.is_some_and(|at| at <= world.nodes[*other].started);
+    let is_unknown =
+        survivors.iter().any(has_slept) && survivors.iter().all(|n| has_slept(n) || is_later(n));
     if survivors.contains(&number) {
         Voter::Running
+    } else if is_unknown {
+        Voter::Vanished
     } else if node.running() || is_replaced || is_silent && is_released {
         Voter::Crashed
     } else if is_silent {
