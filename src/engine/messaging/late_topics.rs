@@ -48,10 +48,11 @@ impl LateTopics {
             // only for a broadcast after the pause.
             let pause = cx.pace.health.queued_time(cx.now);
             let follows_pause = cx.pace.health.woke().back(pause) < missed.last_broadcast;
-            let written = missed.interest.head().written();
-            let opened = if follows_pause { written.back(pause) } else { written };
+            let corrected = |time: Time| if follows_pause { time.back(pause) } else { time };
+            let opened = corrected(missed.interest.head().written());
             // During an outage, this node hears of a join long after it has happened.
-            let joined = synced_at(cx, life).into_iter().chain(self.joined.get(&life).copied());
+            let synced = synced_at(cx, life).map(corrected);
+            let joined = synced.into_iter().chain(self.joined.get(&life).copied());
             let since = opened.max(joined.min().unwrap_or_default());
             // If the topic is on time, its member is still waiting for the confirmation. It waits
             // for three RTTs, but this node sees neither the transit time nor that member's RTT.

@@ -331,6 +331,22 @@ fn topic_that_waits_in_the_socket_of_a_paused_sender_gets_a_gap() {
     }
 }
 
+/// The newcomer's entries wait in the sender's socket, so they look as new as the broadcast.
+#[test]
+fn member_that_joins_during_a_senders_pause_gets_a_gap() {
+    for seed in seeds(64) {
+        let mut test = Test::with_grace(seed, GRACE, LARGE);
+        let newcomer = test.world.start("newcomer", &[0, 1], |_| ());
+        test.apps.listen(&mut test.world, newcomer);
+        test.world.run(MS / 4 * (seed % 16) as u32);
+        test.world.pause(1, 1500 * MS);
+        test.world.run(1500 * MS + MS / 4 * (seed / 16) as u32);
+        let receivers = test.apps.send(&mut test.world, 1, To::Others, 8).unwrap();
+        test.reunite();
+        assert!(receivers == 3 || test.gaps_at(newcomer) > 0, "seed {seed}");
+    }
+}
+
 #[test]
 fn sender_that_leaves_without_ever_receiving_a_topic_causes_a_gap() {
     for seed in seeds(4) {
