@@ -22,7 +22,7 @@ use crate::engine::membership::refute::{INCARNATION_STEP_MAX, is_beyond_refuting
 use crate::engine::membership::{newcomer, pieces, removal, update};
 use crate::error::Status;
 use crate::model::event::{Level, kind};
-use crate::model::{Cause, Claim, Contact, LifeId, MemberStatus, claim_rank};
+use crate::model::{Cause, Claim, Contact, JoinStage, LifeId, MemberStatus, claim_rank};
 use crate::wire::frame::{Frame, Record};
 
 /// Age from which the death of a member that is alive here is verified. It is two default probe
@@ -488,9 +488,15 @@ fn answer_elsewhere(cx: &mut Context, record: &Record, source: ClaimSource) {
     if matches!(source, ClaimSource::Direct | ClaimSource::Own) {
         inform::send_records(cx, to, &[to.nonce]);
     } else if let Some(claim) = cx.members.claim(to.nonce) {
-        let (tags, name) = Default::default();
-        cx.answer(to, &Frame::Members(vec![Record { tags, name, ..claim.to_record(cx.now) }]));
+        cx.answer(to, &Frame::Members(vec![bare_record(cx, claim)]));
     }
+}
+
+/// A record without its optional fields. An answer to an unproven address must not be larger than
+/// the packet that it answers, and the receiver needs only the rank of its own ID.
+fn bare_record(cx: &Context, claim: &Claim) -> Record {
+    let (tags, name, sealing) = Default::default();
+    Record { tags, name, sealing, stage: JoinStage::Synced, ..claim.to_record(cx.now) }
 }
 
 /// Answers the sender of an outdated record with what is known about `life`.
@@ -516,10 +522,7 @@ fn answer_with(
             inform::send_records(cx, to, &[life]);
         }
     } else if is_own && let Some(claim) = cx.members.claim(life) {
-        // An unproven address: the answer has no tags and no name, so that it is about as large as
-        // the record.
-        let (tags, name) = Default::default();
-        let answer = Record { tags, name, ..claim.to_record(cx.now) };
+        let answer = bare_record(cx, claim);
         if inform::may_send_record(cx, sender, life) {
             cx.answer(stated, &Frame::Members(vec![answer]));
         }
@@ -552,6 +555,19 @@ mod tests {
         let again = Record { incarnation: 9, ..false_record };
         assert_eq!(merge(cx, other, again, ClaimSource::Peer), MergeOutcome::Deferred);
         assert_eq!(known(cx).as_deref(), Some("m2"));
+    }
+
+    /// Otherwise a running process never learns of an unsynced twin that has vanished, and a node
+    /// that knows the twin never admits it.
+    #[test]
+    fn bare_record_of_a_joining_member_is_as_small_as_that_of_a_synced_one() {
+        let life = LifeId(2);
+        let synced = Record { stage: JoinStage::Synced, ..record(life, 1, MemberStatus::Alive) };
+        let mut engine = engine(Settings::default());
+        engine.merge_for_test(START, life, Record { stage: JoinStage::Joining, ..synced.clone() });
+        let bare = bare_record(&engine.cx, engine.cx.members.claim(life).unwrap());
+        let size = |record| Frame::Members(vec![record]).encode().len();
+        assert_eq!(size(bare), size(synced));
     }
 
     /// A broken member can vouch for a record that it has made up itself.
