@@ -348,7 +348,7 @@ impl Run<'_> {
         self.world.run_until(100 * MS, 5 * MS, World::converged);
         let members = self.world.members();
         let observers: Vec<usize> =
-            members.iter().copied().step_by(members.len().div_ceil(20)).collect();
+            members.iter().copied().step_by(members.len().div_ceil(20).max(1)).collect();
         checks::at_rest(&mut self.world, &observers)?;
         self.world.run_until(AGREE_WITHIN, 500 * MS, |w| observing::at_rest(w).is_ok());
         observing::at_rest(&self.world).inspect_err(|_| self.world.describe())?;

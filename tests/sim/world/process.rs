@@ -569,6 +569,8 @@ impl World {
 
     /// Changes the address of a host. Packets to the old address are lost.
     pub fn move_to(&mut self, node: usize, address: SocketAddr) {
+        // That the registry has listed its former address says nothing about the new one.
+        self.registry.witnessed.values_mut().for_each(|listed| _ = listed.remove(&node));
         let now = self.now;
         self.disturb(node);
         if self.by_address.get(&self.nodes[node].address) == Some(&node) {

@@ -131,7 +131,7 @@ impl World {
         let mut witnessed = self.registry.witnessed.remove(&asker).unwrap_or_default();
         for (number, node) in self.nodes.iter().enumerate() {
             let known = self.nodes[asker].store.members.get(node.nonce);
-            if known.is_some_and(|member| listed.contains(&member.address)) {
+            if known.is_some_and(|it| it.address == node.address && listed.contains(&it.address)) {
                 witnessed.insert(number);
                 // An ended process stays listed, but tells nothing to those that start later.
                 if node.ended.is_none_or(|end| end > self.nodes[asker].started) {
