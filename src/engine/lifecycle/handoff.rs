@@ -270,19 +270,21 @@ impl Handoff {
         }
     }
 
-    /// Stops querying the peers that have answered or are gone.
+    /// Stops querying the peers that have answered or are gone. A peer that is only declared dead
+    /// is forgotten, so that it is added again if it returns.
     fn notice_departures(&mut self, cx: &Context) {
         let exited = self.pending.take_exited(cx);
-        for peer in &mut self.peers {
-            let may_stay = !exited.contains(&peer.life)
-                && cx.members.get(peer.life).is_some_and(|member| may_hold(cx, member));
-            if peer.answer == Answer::Pending && !may_stay {
+        self.peers.retain_mut(|peer| {
+            if peer.answer == Answer::Pending && exited.contains(&peer.life) {
                 peer.answer = Answer::Gone;
             }
-            if peer.answer != Answer::Pending {
+            let is_absent = peer.answer == Answer::Pending
+                && !cx.members.get(peer.life).is_some_and(|member| may_hold(cx, member));
+            if is_absent || peer.answer != Answer::Pending {
                 self.pending.remove(peer.life);
             }
-        }
+            !is_absent
+        });
     }
 
     /// Repeats the queries when they are due, or ends the flush. Returns whether it has ended.

@@ -139,6 +139,23 @@ fn leave_warns_of_a_write_after_all_members_were_declared_dead() {
     assert!(warned.contains("1 shared values, journal"), "{warned}");
 }
 
+/// The paused member keeps the flush open until the other one has returned.
+#[test]
+fn flush_queries_a_member_that_returns_from_the_dead() {
+    for seed in seeds(4) {
+        let mut world = settled(seed, 3, |settings| settings.leave_timeout = 10 * SECOND);
+        world.pause(2, 60 * SECOND);
+        world.partition(&[1]);
+        share(&mut world, 0, "k", 8);
+        world.leave(0);
+        let lists = |w: &World| w.nodes[0].store.members.status(w.nodes[1].nonce).is_present();
+        assert!(world.run_until(8 * SECOND, MS, |w| !lists(w)), "seed {seed}");
+        world.heal();
+        assert!(await_left(&mut world, &[0]).0, "seed {seed}");
+        assert_eq!(stored(&world, 1), stored(&world, 0), "seed {seed}");
+    }
+}
+
 #[test]
 fn flush_on_a_slow_link_completes_or_reports_the_loss() {
     for (seed, timeout) in seeds(3).into_iter().zip([30 * SECOND, SECOND, Duration::ZERO]) {
