@@ -138,8 +138,11 @@ impl Exceptions {
             missed.is_some_and(|its| {
                 let was_hidden =
                     node.started < ended && node.disturbed.max(other.disturbed) > node.started;
+                // A node that has met the process waits for one lease from when it lost contact.
+                let listed = node.store.members.get(other.nonce);
+                let was_dead = listed.is_some_and(|it| !it.status.is_present() && it.since < ended);
                 world.now < ended + LEASE_MAX
-                    && !has_met_participant(node, other)
+                    && (was_dead && former.is_empty() || !has_met_participant(node, other))
                     && (was_hidden || its.lease > lease)
             })
         };

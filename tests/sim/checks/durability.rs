@@ -176,7 +176,9 @@ pub fn flushed(world: &World, node: usize) -> Result<Versions, String> {
             return Err(format!("flushed: {id} has left, and no member has its write of {key:?}"));
         }
     }
-    if !others().any(|other| has_last_append(other, node)) {
+    // Members remove a process's journal when they admit another process with its ID.
+    let has_twin = others().any(|other| other.id == node.id);
+    if !has_twin && !others().any(|other| has_last_append(other, node)) {
         return Err(format!("flushed: {} has left, and no member has its last append", node.id));
     }
     Ok(written)

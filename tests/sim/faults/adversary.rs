@@ -314,7 +314,9 @@ impl Run<'_> {
             checks::order(&mut self.world)?;
             agreed =
                 lifted && bans::unlike(&self.world, Some(&[])).is_none() && self.world.converged();
-            if !lifted && self.has_unique_ids() && bans::unlike(&self.world, None).is_none() {
+            // A paused member may hold a later ban of the same ID, which the others cannot lift.
+            let may_lift = !lifted && !self.has_paused() && self.has_unique_ids();
+            if may_lift && bans::unlike(&self.world, None).is_none() {
                 self.lift_all()?;
                 lifted = true;
             }

@@ -89,10 +89,14 @@ impl Run<'_> {
             && members.iter().all(|n| is_ready(*n) && lists_all(*n))
     }
 
-    /// Runs until `done`, for at most [`DEADLINE`]. Returns whether it is done.
+    /// Runs until `done`, for at most [`DEADLINE`] after slow links have drained. Returns
+    /// whether it is done.
     fn wait(&mut self, done: impl Fn(&World) -> bool) -> bool {
-        let deadline = self.world.now + DEADLINE;
-        while !done(&self.world) && self.world.now < deadline {
+        let began = self.world.now;
+        let is_late = |world: &World| {
+            began + DEADLINE <= world.now && world.links_drained() + DEADLINE <= world.now
+        };
+        while !done(&self.world) && !is_late(&self.world) {
             self.advance(PROBE_INTERVAL);
             if !self.world.members().is_empty() {
                 self.end_faults();

@@ -430,10 +430,11 @@ impl World {
         self.agenda.add(self.now + way, SimEvent::Datagram { to, from, bytes });
     }
 
-    /// When all uplinks have sent what they have queued. Queued bytes keep the rate at which they
-    /// were queued, so a slow uplink outlasts its fault until then.
-    pub fn uplinks_drained(&self) -> Time {
-        self.uplinks.values().map(network::Backlog::end).fold(self.now, Time::max)
+    /// When all slow links have delivered what they have queued. Queued bytes keep the rate at
+    /// which they were queued, so a slow link outlasts its fault until then.
+    pub fn links_drained(&self) -> Time {
+        let uplinks = self.uplinks.values().map(network::Backlog::end);
+        uplinks.chain(self.taken.values().copied()).fold(START, Time::max)
     }
 
     /// Time that a packet spends on its sender's uplink; `None` if it is dropped there.

@@ -557,6 +557,12 @@ impl World {
             && process.ended.is_some_and(|at| at <= sleeper.asleep_until)
     }
 
+    /// Whether a pause has ended so recently that a node may still be reading what has queued.
+    pub fn has_just_woken(&self, node: usize) -> bool {
+        let SimNode { asleep_since, asleep_until, .. } = self.nodes[node];
+        asleep_since < asleep_until && self.now < asleep_until + Duration::from_secs(1)
+    }
+
     pub fn is_paused(&self, node: usize) -> bool {
         self.nodes[node].asleep_until > self.now && self.nodes[node].work.is_zero()
     }

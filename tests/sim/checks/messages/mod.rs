@@ -191,6 +191,11 @@ impl Messengers {
             if self.listens(node) {
                 self.strangers.on_serving(world.now, node);
             }
+            if !self.synced_since.contains_key(&node) {
+                // After a pause, a sender cannot tell how long a newcomer has been listening.
+                let woken = (0..world.nodes.len()).filter(|other| world.has_just_woken(*other));
+                woken.for_each(|other| self.ledger.overlook((other, node)));
+            }
             let since = *self.synced_since.entry(node).or_insert(world.now);
             if self.listens(node) && since + PROMPT <= world.now {
                 let key = format!("cluster:@{ORDERED}");

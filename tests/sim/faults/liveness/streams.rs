@@ -112,7 +112,7 @@ impl Run<'_> {
         while !is_whole(&self.world) && self.world.now < reunion_deadline {
             self.measure(&mut stream)?;
         }
-        let deadline = self.world.uplinks_drained() + RECOVERY_TIME;
+        let deadline = self.world.now.max(self.world.links_drained()) + RECOVERY_TIME;
         loop {
             let recovery = Recovery {
                 carrier: drill.carrier,
