@@ -11,7 +11,7 @@ use crate::engine::context::Context;
 use crate::engine::coordination::confirmation::{self, Confirmation, is_late};
 use crate::engine::link::outbox::Target;
 use crate::engine::messaging::lanes::is_reachable;
-use crate::model::LifeId;
+use crate::model::{Claim, LifeId};
 use crate::time::Time;
 use crate::wire::frame::{DigestRow, Purpose};
 
@@ -72,8 +72,11 @@ impl Listening {
         }
     }
 
-    pub(super) fn on_absent(&mut self, life: LifeId) {
-        self.peers.remove(&life);
+    /// A late peer stays late while it is cut off, because it may still wake, send and leave.
+    pub(super) fn on_absent(&mut self, cx: &Context, life: LifeId) {
+        if !(self.is_late(life) && cx.members.claim(life).is_some_and(Claim::is_cut_off)) {
+            self.peers.remove(&life);
+        }
         self.round.iter_mut().for_each(|round| _ = round.confirmation.remove(life));
     }
 
@@ -128,12 +131,12 @@ impl Listening {
     }
 
     /// Asks the late peers whether they have caught up. Call it about once a second.
-    pub(super) fn query_late_peers(&self, cx: &mut Context) {
-        let late = self.peers.iter().filter(|(_, peer)| peer.holds < peer.missed);
-        for (life, _) in late.take(confirmation::ROUTING.queries_max) {
-            if let Some(to) = cx.members.target(*life) {
-                query(cx, to);
-            }
+    pub(super) fn query_late_peers(&mut self, cx: &mut Context) {
+        self.peers.retain(|life, _| cx.members.claim(*life).is_some());
+        let late = self.peers.keys().filter(|it| self.is_late(**it) && is_reachable(cx, **it));
+        let late = late.take(confirmation::ROUTING.queries_max);
+        for to in late.filter_map(|life| cx.members.target(*life)).collect::<Vec<_>>() {
+            query(cx, to);
         }
     }
 }

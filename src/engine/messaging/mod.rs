@@ -131,17 +131,17 @@ impl Messaging {
         if is_reachable(cx, life) {
             return self.reunions.on_present(cx, &mut self.lanes, life);
         }
-        if self.listening.is_late(life) {
-            late_topics::on_late_peer_absent(cx, life);
-        }
-        self.listening.on_absent(life);
         self.reunions.on_absent(cx, &mut self.lanes, life);
         cx.store.abandon_requests_to(life);
         self.on_departure(cx, life);
     }
 
-    /// Notes where the lane of a member that has left ends, if this node may lack a part of it.
+    /// Handles an absent member. If it has left, notes which of its messages this node may lack.
     fn on_departure(&mut self, cx: &Context, life: LifeId) {
+        if self.listening.is_late(life) {
+            late_topics::on_late_peer_absent(cx, life);
+        }
+        self.listening.on_absent(cx, life);
         self.reunions.note_exit(cx, life);
         let Some(claim) = cx.members.claim(life).filter(|it| it.status == MemberStatus::Left)
         else {

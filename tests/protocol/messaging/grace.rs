@@ -362,6 +362,29 @@ fn sender_that_leaves_without_ever_receiving_a_topic_causes_a_gap() {
     }
 }
 
+/// The listener has declared the sender dead, and may have removed it from its member table.
+#[test]
+fn sender_that_wakes_and_leaves_without_meeting_a_newcomer_causes_a_gap() {
+    for seed in seeds(4) {
+        let mut world = deployment(seed);
+        world.base.message_grace = GRACE;
+        world.base.departed_grace = if seed % 2 == 0 { 3 * SECOND } else { GRACE };
+        let mut test = Test::in_world(seed, world, 4);
+        test.world.pause(1, 40 * SECOND);
+        let newcomer = test.world.start("newcomer", &[0], |_| ());
+        test.apps.listen(&mut test.world, newcomer);
+        test.apps.await_listening(&mut test.world, newcomer);
+        test.world.cuts.one_way(newcomer, 1);
+        test.world.cuts.one_way(1, newcomer);
+        test.run(40 * SECOND);
+        let gaps = test.gaps_at(newcomer);
+        test.apps.send(&mut test.world, 1, To::Others, 8).unwrap();
+        test.world.leave(1);
+        test.run(10 * SECOND);
+        assert!(test.gaps_at(newcomer) > gaps, "seed {seed}");
+    }
+}
+
 #[test]
 fn sender_that_leaves_names_a_listener_whose_topics_it_has_removed() {
     for seed in seeds(4) {
