@@ -151,7 +151,7 @@ fn has_last_append(holder: &SimNode, writer: &SimNode) -> bool {
 /// may have crashed since it acknowledged.
 pub fn flushed(world: &World, node: usize) -> Result<Versions, String> {
     let node = &world.nodes[node];
-    let is_banned = bans::at(node).iter().any(|ban| ban.id == node.id);
+    let is_banned = node.was_banned_at_leave || bans::at(node).iter().any(|ban| ban.id == node.id);
     if peers(world, node).next().is_none() || is_banned || node.settings.leave_acks == 0 {
         return Ok(Versions::new());
     }

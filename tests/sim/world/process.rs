@@ -145,6 +145,8 @@ pub struct SimNode {
     pub leave_began: Option<Time>,
     /// The nodes from which it was cut off at that time.
     pub cut_off_at_leave: Vec<usize>,
+    /// It knew at that time that it was banned.
+    pub was_banned_at_leave: bool,
     /// Time of the last fault that touched the node.
     pub disturbed: Time,
     /// See [`World::note_stale_members`].
@@ -379,6 +381,7 @@ impl World {
             leaving: false,
             leave_began: None,
             cut_off_at_leave: Vec::new(),
+            was_banned_at_leave: false,
             disturbed: self.now,
             reintroduced: self.now,
             faults: 0,
@@ -502,7 +505,9 @@ impl World {
         if self.nodes[node].leave_began.is_none() {
             let is_cut = |n: &usize| !self.cuts.passes(node, *n) || !self.cuts.passes(*n, node);
             self.nodes[node].cut_off_at_leave = (0..self.nodes.len()).filter(is_cut).collect();
-            self.nodes[node].leave_began = Some(now);
+            let process = &mut self.nodes[node];
+            process.was_banned_at_leave = process.store.state() == NodeState::Banned;
+            process.leave_began = Some(now);
         }
         self.nodes[node].note_clocks(now);
         for (seat, _) in &self.nodes[node].seats {
