@@ -35,6 +35,10 @@ const MEMBERS_MAX: usize = 256;
 /// one may follow from lost packets.
 const REFUTATIONS_MAX: u32 = 2;
 
+/// Time after a refutation in which votes on the refuted suspicion may still arrive: several probes
+/// of a slow voter. A later vote is news, such as that of a newcomer that cannot reach the member.
+const LATE_VOTE_MAX: Duration = Duration::from_secs(10);
+
 /// Maximum number of relays for one probe. More of them find a rare working path sooner, and each
 /// costs up to four packets.
 const RELAYS_MAX: usize = 32;
@@ -46,6 +50,8 @@ struct Separated {
     relay: Option<LifeId>,
     /// Number of suspicions that it has refuted.
     refutations: u32,
+    /// When it has refuted the last one.
+    refuted: Option<Time>,
 }
 
 /// Members that direct probes may not reach.
@@ -60,7 +66,8 @@ impl Indirect {
 
     /// Notes that a member has refuted a suspicion.
     pub(super) fn on_refuted(&mut self, now: Time, life: LifeId) {
-        self.0.note(now, life).refutations += 1;
+        let known = self.0.note(now, life);
+        (known.refutations, known.refuted) = (known.refutations + 1, Some(now));
     }
 
     /// Notes that a relay has reached a member, and this node has not. Returns whether that is new.
@@ -103,9 +110,9 @@ impl Indirect {
         Some((life, relay))
     }
 
-    /// Whether a member has refuted a suspicion, and has not answered this node since.
-    pub(super) fn has_refuted(&self, life: LifeId) -> bool {
-        self.0.get(life).is_some_and(|known| known.refutations > 0)
+    /// Whether a member has just refuted a suspicion, and has not answered this node since.
+    pub(super) fn has_refuted(&self, now: Time, life: LifeId) -> bool {
+        self.0.get(life).and_then(|known| known.refuted).is_some_and(|at| now < at + LATE_VOTE_MAX)
     }
 
     /// Whether only the predecessor on the ring accuses a member.

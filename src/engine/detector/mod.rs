@@ -444,7 +444,7 @@ impl Detector {
             return false;
         }
         // Votes go on arriving after a refutation, and must not begin the next suspicion.
-        let is_alive = self.probes.indirect.has_refuted(life)
+        let is_alive = self.probes.indirect.has_refuted(cx.now, life)
             || member.peer.contact().heard + cx.settings.probe_interval > cx.now;
         !is_alive || !cx.outbox.routes.reaches(member.claim.address)
     }

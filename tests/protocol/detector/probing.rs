@@ -11,7 +11,7 @@ use gossip_sim::run::{MS, SECOND, all_hold, at_rest, converge, must, seeds, stat
 use gossip_sim::world::{Latency, Network, Start, World};
 use rand::Rng;
 
-use crate::helpers::{forged, known_record, listen, settled, taken, until_dead, writes};
+use crate::helpers::{forged, known_record, listen, settled, taken, tell, until_dead, writes};
 
 /// Number of deaths that members declared. Only for runs in which nobody dies.
 fn false_deaths(world: &World) -> u64 {
@@ -352,4 +352,26 @@ fn host_after_sleep_accuses_nobody() {
     assert_eq!((world.nodes[4].metric("deaths"), world.sum("deaths")), (0, 0));
     converge(&mut world, 1, 10 * SECOND);
     settled(&mut world, 1);
+}
+
+/// A leaves a member that keeps refuting to its predecessor on the ring. That is now a newcomer,
+/// which never admits the vanished member, and cannot become synced while A lists it.
+#[test]
+fn member_that_has_refuted_and_vanished_does_not_block_newcomers() {
+    for seed in seeds(8) {
+        let mut world = at_rest(seed, Network::default(), 3);
+        world.cuts.one_way(0, 1);
+        world.cuts.one_way(1, 0);
+        for incarnation in [2, 3] {
+            let record = known_record(&world, 0, "m1");
+            let (status, cause) = (MemberStatus::Suspect, Cause::Silent);
+            tell(&mut world, 2, 0, &Record { status, cause, incarnation, ..record });
+            world.run(2 * SECOND);
+        }
+        let newcomers: Vec<usize> =
+            (0..4).map(|n| world.start(&format!("n{n}"), &[0], |_| ())).collect();
+        (1..3).for_each(|node| world.lose_host(node));
+        let are_synced = |w: &World| newcomers.iter().all(|n| w.nodes[*n].store.is_synced());
+        assert!(world.run_until(60 * SECOND, 100 * MS, are_synced), "seed {seed}");
+    }
 }
