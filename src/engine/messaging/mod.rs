@@ -138,10 +138,13 @@ impl Messaging {
 
     /// Handles an absent member. If it has left, notes which of its messages this node may lack.
     fn on_departure(&mut self, cx: &Context, life: LifeId) {
-        if self.listening.is_late(life) {
-            late_topics::on_late_peer_absent(cx, life);
+        // Another member's list of deaths may name a peer that this node still reaches.
+        if !is_reachable(cx, life) {
+            if self.listening.is_late(life) {
+                late_topics::on_late_peer_absent(cx, life);
+            }
+            self.listening.on_absent(cx, life);
         }
-        self.listening.on_absent(cx, life);
         self.reunions.note_exit(cx, life);
         let Some(claim) = cx.members.claim(life).filter(|it| it.status == MemberStatus::Left)
         else {
