@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use cluster_gossip::model::keys::{lead_key, voter_key};
-use cluster_gossip::model::{LifeId, Voters};
+use cluster_gossip::model::{LifeId, MemberStatus, Voters};
 
 use super::leases::AUTO;
 use super::lineage::{Lineage, Term};
@@ -140,7 +140,8 @@ impl Exceptions {
                     node.started < ended && node.disturbed.max(other.disturbed) > node.started;
                 // A node that has met the process waits for one lease from when it lost contact.
                 let listed = node.store.members.get(other.nonce);
-                let was_dead = listed.is_some_and(|it| !it.status.is_present() && it.since < ended);
+                let was_dead =
+                    listed.is_some_and(|it| it.status == MemberStatus::Dead && it.since < ended);
                 world.now < ended + LEASE_MAX
                     && (was_dead && former.is_empty() || !has_met_participant(node, other))
                     && (was_hidden || its.lease > lease)

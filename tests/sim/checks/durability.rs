@@ -177,7 +177,8 @@ pub fn flushed(world: &World, node: usize) -> Result<Versions, String> {
         }
     }
     // Members remove a process's journal when they admit another process with its ID.
-    let has_twin = others().any(|other| other.id == node.id);
+    let has_twin =
+        others().any(|other| other.id == node.id && other.ended.is_none_or(|at| at > node.started));
     if !has_twin && !others().any(|other| has_last_append(other, node)) {
         return Err(format!("flushed: {} has left, and no member has its last append", node.id));
     }

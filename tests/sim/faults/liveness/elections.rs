@@ -141,7 +141,7 @@ fn describe_voter(world: &World, life: LifeId, survivors: &BTreeSet<usize>) -> V
         survivors.iter().any(has_slept) && survivors.iter().all(|n| has_slept(n) || is_later(n));
     if survivors.contains(&number) {
         Voter::Running
-    } else if is_unknown {
+    } else if is_unknown && node.leave_began.is_none() {
         Voter::Vanished
     } else if node.running() || is_replaced || is_silent && is_released {
         Voter::Crashed
