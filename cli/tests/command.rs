@@ -334,6 +334,21 @@ fn retired_member_counts_as_left_and_its_id_can_join_again() {
 }
 
 #[test]
+fn retiring_a_host_retires_its_dead_members() {
+    let ([a, _b], seed) = cluster(&Config::new().cluster("cli-retire-host"));
+    for is_named in [true, false] {
+        let member = third_member(&a, &seed);
+        let name = a.members().unwrap().iter().find(|m| m.id() == "c").unwrap().name().to_owned();
+        drop(member);
+        until_dead(&a, "c");
+        let host = if is_named { name.split_once('/').unwrap().0 } else { "127.0.0.1" };
+        let result = json(&["-a", &seed, "--timeout", "60", "--json", "retire", host]);
+        assert_eq!(result["retired"][0], serde_json::json!({ "member": "c", "known": true }));
+        assert!(a.accusations().unwrap().iter().all(|accused| accused.member != "c"));
+    }
+}
+
+#[test]
 fn registry_is_a_seed_and_shows_in_the_description() {
     let (_nodes, seed) = cluster(&Config::new().cluster("cli-registry"));
     let folder = Folder::new("registry");

@@ -16,7 +16,7 @@ use crate::session::access::{transient_member, witness};
 /// The members of `retire`.
 #[derive(Args, Debug)]
 pub struct Lost {
-    /// Name, id or short id of a dead member, or an address that the registry still lists.
+    /// Name, id or short id of a dead member, or the name or IP address of a lost host.
     #[arg(value_name = "MEMBER", required = true)]
     pub members: Vec<String>,
     /// Treat each MEMBER as a full id, even if the member list no longer has it.
@@ -28,6 +28,17 @@ pub struct Lost {
 fn is_address(text: &str) -> bool {
     let first = text.split_once('-').map_or(text, |(first, _last_port)| first);
     text.parse::<IpAddr>().is_ok() || first.parse::<SocketAddr>().is_ok()
+}
+
+/// The member IDs and registry addresses that an argument stands for.
+fn resolve(directory: &Directory, text: &str) -> Outcome<Vec<String>> {
+    let mut ids = directory.dead_on_host(text);
+    if is_address(text) {
+        ids.push(directory.resolve_dead(text).unwrap_or_else(|_| text.to_owned()));
+    } else if ids.is_empty() {
+        ids.push(directory.resolve_dead(text)?);
+    }
+    Ok(ids)
 }
 
 /// Releases before 0.3.0 acknowledge the request like any other entry, but do not act on it.
@@ -53,19 +64,20 @@ pub fn run(options: &Options, out: &mut Output, lost: &Lost) -> Outcome {
     let directory = Directory::read(&observer)?.with_departed(&dead);
     warn_of_old_members(&observer)?;
     drop(observer);
-    let resolve = |text: &String| match lost.exact_id {
-        true => Ok(text.clone()),
-        false if is_address(text) => Ok(directory.resolve_dead(text).unwrap_or(text.clone())),
-        false => directory.resolve_dead(text),
+    let ids = match lost.exact_id {
+        true => lost.members.clone(),
+        false => {
+            let resolved = lost.members.iter().map(|text| resolve(&directory, text));
+            resolved.collect::<Outcome<Vec<_>>>()?.concat()
+        }
     };
-    let ids: Vec<String> = lost.members.iter().map(resolve).collect::<Outcome<_>>()?;
     let node = transient_member(&options.access)?;
     let seq = node.retire(&ids)?;
     node.wait_held(seq, Holders::All, Some(options.access.timeout))?;
     node.leave(None)?;
     let line = |id: &String| match directory.has(id) {
         true => format!("{} is retired", directory.label(id)),
-        false if is_address(id) => format!("elections no longer wait for the listed address {id}"),
+        false if is_address(id) => format!("if a registry lists {id}, elections now ignore it"),
         false => format!(
             "{} is not in the member list; any election that waited for this id has retired it",
             directory.label(id)

@@ -1,7 +1,7 @@
 //! Names and short ids of members: what the command shows, and what it accepts for an id.
 
 use std::collections::BTreeMap;
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::ops::Bound::{Excluded, Unbounded};
 
 use cluster_gossip::{Accusation, Event, Member, MemberStatus, Node};
@@ -188,6 +188,21 @@ impl Directory {
         self.resolve_among(text, |status| status == MemberStatus::Dead)
     }
 
+    /// The dead members on a host, which is an IP address or the `web1` of the name `web1/52`.
+    /// Empty if the text also means one particular member.
+    pub fn dead_on_host(&self, host: &str) -> Vec<String> {
+        if self.has(host) || !self.candidates(host, |_| true).is_empty() {
+            return Vec::new();
+        }
+        let ip = host.parse::<IpAddr>().ok();
+        let is_on_host = |known: &Known| match ip {
+            Some(ip) => known.address.is_some_and(|address| address.ip() == ip),
+            None => known.name.rsplit_once('/').is_some_and(|(name, _process)| name == host),
+        };
+        let dead = self.by_id.iter().filter(|(_, known)| known.status == MemberStatus::Dead);
+        dead.filter(|(_, known)| is_on_host(known)).map(|(id, _)| id.clone()).collect()
+    }
+
     fn resolve_among(&self, text: &str, is_preferred: fn(MemberStatus) -> bool) -> Outcome<String> {
         if self.has(text) {
             return Ok(text.to_owned());
@@ -322,6 +337,24 @@ mod tests {
         assert_eq!(directory.resolve("web").unwrap(), "new");
         assert_eq!(directory.resolve_banned("db").unwrap(), "bad");
         assert!(matches!(directory.resolve("db"), Err(Failure::Usage(_))));
+    }
+
+    #[test]
+    fn host_means_its_dead_workers_unless_a_member_has_that_name() {
+        let mut directory = directory(&[("db", "db", Dead), ("job", "db/7", Dead)]);
+        for (id, name, status, address) in [
+            ("a", "web1/52", Dead, "10.0.0.1:4711"),
+            ("b", "web1/53", Dead, "10.0.0.1:4712"),
+            ("c", "web1/54", Alive, "10.0.0.1:4713"),
+            ("d", "web10/52", Dead, "10.0.0.10:4711"),
+        ] {
+            directory.add(id, name, status, address.parse().ok());
+        }
+        assert_eq!(directory.dead_on_host("web1"), ["a", "b"]);
+        assert_eq!(directory.dead_on_host("10.0.0.1"), ["a", "b"]);
+        for other in ["db", "web", "web1/52", "10.0.0.2"] {
+            assert!(directory.dead_on_host(other).is_empty(), "{other}");
+        }
     }
 
     #[test]
