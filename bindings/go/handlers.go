@@ -11,7 +11,7 @@ import (
 
 // RecoverPanics wraps a handler for [Node.OnRequest], so that a panic fails only its request
 // instead of ending the process. The caller gets ErrRequestFailed with the panic's value, and the
-// stack trace is printed to standard error.
+// stack trace is printed to standard error. Prefer [Join], whose nodes do this for all handlers.
 func RecoverPanics(handler func(Change) (Value, error)) func(Change) (Value, error) {
 	if handler == nil {
 		return nil // OnRequest reports the mistake.

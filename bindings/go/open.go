@@ -24,6 +24,7 @@ func Open(config Configuration) (*Node, error) {
 //	node, err := clustergossip.OpenFile("gossip.conf", clustergossip.Options{Name: "till-7"})
 //
 // An error names the file and the line. If there is no such file, it matches fs.ErrNotExist.
+// Set defaults=2 for the defaults of [Join].
 func OpenFile(path string, overrides ...Configuration) (*Node, error) {
 	return openWith(overrides, nil, readFile(path))
 }

@@ -195,6 +195,7 @@ public:
                             [&](auto seat) { return cluster_gossip::candidate(self(), seat); });
     }
     /// try_candidate and candidate::try_lead in one call. The node resigns with the result.
+    /// To lead repeatedly, prefer try_run_as_leader.
     result<std::optional<leadership>> try_leading(std::string_view name, leader_options how,
                                                   milliseconds timeout,
                                                   std::function<void()> on_end = nullptr) {

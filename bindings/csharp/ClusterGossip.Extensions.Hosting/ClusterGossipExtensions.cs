@@ -20,7 +20,8 @@ namespace Microsoft.Extensions.DependencyInjection
         /// </summary>
         /// <remarks>
         /// The host does not start if the settings are wrong. Log lines go to the host's loggers,
-        /// and the node's counters to the meter <c>ClusterGossip</c>.
+        /// and the node's counters to the meter <c>ClusterGossip</c>. Prefer
+        /// <c>builder.AddClusterGossip(cluster)</c>, which also selects better defaults.
         /// </remarks>
         /// <param name="services">The services.</param>
         /// <param name="configure">
@@ -79,7 +80,8 @@ namespace Microsoft.Extensions.DependencyInjection
         }
 
         /// <summary>
-        /// Adds a <see cref="Node"/> with settings from a section of the configuration.
+        /// Adds a <see cref="Node"/> with settings from a section of the configuration. Prefer
+        /// <c>builder.AddClusterGossip(cluster)</c>, which also selects better defaults.
         /// </summary>
         /// <param name="services">The services.</param>
         /// <param name="section">

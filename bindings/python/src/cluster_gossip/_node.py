@@ -104,7 +104,8 @@ class Node(Members, Messaging, Services, Schedules):
         """Opens a node with the settings of a file, whose lines are ``name=value``.
 
         With ``env``, the variables of :meth:`from_env` override the file. The other arguments
-        override both. An error names the file and the line.
+        override both. An error names the file and the line. Set ``defaults=2`` for the defaults of
+        :func:`join`.
         """
         node = cls.__new__(cls)
         node._open(encode(settings), partial(_calls.gossip_config_read_file, path=path), env)

@@ -135,7 +135,8 @@ class Subscribing(OpenNode):
         """Passes this node's log lines and warnings to a logger (default: ``cluster_gossip``).
 
         The first logger also gets the lines since the node was opened. The setting ``log_level``
-        limits the log lines that the library produces.
+        limits the log lines that the library produces. A node from :func:`join` already logs to
+        the default logger.
         """
         target = logging.getLogger("cluster_gossip") if logger is None else logger
         if not callable(getattr(target, "log", None)):

@@ -28,6 +28,7 @@ def leave_on_signals() -> None:
     for Ctrl-C: it raises KeyboardInterrupt, and the nodes leave as at any other exit.
 
     Call this on the main thread, before or after opening nodes. Forked children inherit it.
+    Prefer :func:`join`, which calls this.
     """
     for name in ("SIGTERM", "SIGINT", "SIGHUP"):
         # Windows has no SIGHUP.
