@@ -188,12 +188,22 @@ def test_readme_program_runs_in_two_terminals(desk):
     play_readme(desk, desk.open("README.md"))
 
 
+def test_readme_flag_reaches_an_encrypted_cluster(desk):
+    page = desk.open("README.md")
+    variables = page.blocks["hosts"].replace("web1,web2,web3", f"127.0.0.1:{desk.port}")
+    desk.env["SECRET_KEY"] = run("openssl rand -base64 32").strip()
+    alice = desk.start(f"{variables}venv/bin/python app.py alice")
+    alice.prints("alice has 0.2")
+    desk.start(variables + page.blocks["flag-on-hosts"]).ends()
+    alice.prints("checkout is True")
+
+
 def test_readme_c_program_joins_the_python_one(desk):
     page = desk.open("README.md")
     command = built(page, "c", "load.c")
     start_alice(desk, page)
     program = desk.start(f"exec {command}")
-    # It subscribes only after it has found a second member.
+    program.prints("2 entries so far; press Ctrl-C to leave")
     program.prints("carol has 0.5")
     program.prints("alice has 0.2")
     seed = f"127.0.0.1:{desk.port}"

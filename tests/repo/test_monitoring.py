@@ -260,7 +260,7 @@ def test_workers_behind_one_port_give_true_rates_and_lasting_alerts(tmp_path: Pa
 def test_documented_worker_label_matches_that_of_level_2(metrics: str, tmp_path: Path) -> None:
     from cluster_gossip import Node
 
-    page = (ROOT / "docs/metrics.md").read_text()
+    page = (ROOT / "docs/reference/metrics.md").read_text()
     [recipe] = re.findall(r"```python\n(.*?)```", page, re.DOTALL)
     (tmp_path / "recipe.py").write_text(recipe)
     names = runpy.run_path(str(tmp_path / "recipe.py"))
