@@ -2,6 +2,7 @@ package clustergossip
 
 import (
 	"context"
+	"debug/elf"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -97,6 +98,13 @@ func TestOpenRefusesALibraryOfAnotherVersion(t *testing.T) {
 		_, err = OpenText("")
 		fmt.Println("open text:", err)
 		return
+	}
+	if program, err := elf.Open(os.Args[0]); err == nil {
+		defer program.Close()
+		libraries, _ := program.ImportedLibraries()
+		if !strings.Contains(strings.Join(libraries, " "), "libcluster_gossip") {
+			t.Skip("a static library cannot be replaced; ./test.sh links the shared library")
+		}
 	}
 	compiler, err := exec.LookPath("cc")
 	if err != nil {
