@@ -51,10 +51,15 @@ impl Table {
     /// Compares the table with what `get` returns. The event of an expiry may still be to come.
     pub fn equals(&self, store: &Store, now: Time) -> Result<(), String> {
         let got = store.get_prefix(now, None, "", false);
-        let mut got = got.iter().map(|view| &view.entry);
-        let mut told = self.0.values().filter(|entry| entry.is_visible(now));
+        let mut got = got.iter().map(|view| &view.entry).peekable();
+        let mut entries = self.0.values();
         loop {
-            let (told, got) = (told.next(), got.next());
+            // The store's copy may expire later than the table's. For example, A removes B and then
+            // fetches B's entry again, with a longer transit time. A view that was not read in
+            // between rightly reports nothing, so the table keeps the first copy.
+            let next = got.peek().copied().map(write_of);
+            let told = entries.find(|entry| entry.is_visible(now) || Some(write_of(entry)) == next);
+            let got = got.next();
             if told.map(write_of) != got.map(write_of) {
                 let [told, got] = [told, got].map(|e| e.map(|e| (name_of(e), e.seq())));
                 return Err(format!("events: they add up to {told:?} where get has {got:?}"));

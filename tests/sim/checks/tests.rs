@@ -37,8 +37,8 @@ fn life(id: &str, nonce: u64) -> LifeRef {
     })
 }
 
-fn entry(life: &LifeRef, key: &str, seq: u64, value: Option<&[u8]>) -> Entry {
-    let head = EntryHead {
+fn head(life: &LifeRef, key: &str, seq: u64) -> EntryHead {
+    EntryHead {
         life: life.clone(),
         type_url: TypeUrl::new(""),
         seq,
@@ -46,8 +46,12 @@ fn entry(life: &LifeRef, key: &str, seq: u64, value: Option<&[u8]>) -> Entry {
         origin: Origin::received(START),
         expires: Time::NEVER,
         key_len: key.len() as u8,
-        deleted: value.is_none(),
-    };
+        deleted: false,
+    }
+}
+
+fn entry(life: &LifeRef, key: &str, seq: u64, value: Option<&[u8]>) -> Entry {
+    let head = EntryHead { deleted: value.is_none(), ..head(life, key, seq) };
     Entry::new(head, key, value.unwrap_or(&[]))
 }
 
@@ -781,6 +785,24 @@ fn events_that_do_not_add_up_to_get_are_reported() {
     fails(table.add(&told(kind::ENTRY_CHANGED, ADDED)), "events");
     table.add(&told(kind::ENTRY_DELETED, REMOVED)).expect("it was there");
     table.equals(&store, START).expect("both are empty");
+}
+
+#[test]
+fn expired_copy_in_events_matches_only_the_same_write() {
+    let mut world = at_rest(1, Network::default(), 1);
+    world.set(0, "k", b"v", Some(60 * SECOND));
+    let (store, now) = (world.nodes[0].store.clone(), world.now);
+    let stored = store.get_prefix(now, None, "k", false)[0].entry.clone();
+    let compare = |seq| {
+        let head = EntryHead { expires: now, ..head(&stored.head().life, "k", seq) };
+        let expired = Entry::new(head, "k", b"v");
+        let code = cluster_gossip::model::event::view_change::ADDED;
+        let mut table = super::events::Table::default();
+        table.add(&Event { code, ..event(kind::ENTRY_CHANGED, Some(expired), None) })?;
+        table.equals(&store, now)
+    };
+    assert_eq!(compare(stored.seq()), Ok(()));
+    fails(compare(stored.seq() + 1), "events");
 }
 
 #[test]
