@@ -4,9 +4,9 @@
 Each file in tests/mutants is a patch that injects one bug. The search runs on a patched copy of the
 tree, with its ordinary table, until a seed fails. The unpatched tree must pass that seed.
 
-A patch can name a fallback before its first "---": `test: protocol PATH` is a test that must fail,
-and `simulate: OPTIONS` are options of the adversary scenario with which a seed must fail. The
-search gets 20 CPU minutes for a mutant without a fallback, and 1 for a mutant with a fallback.
+A patch can name a fallback before its first "---": `test: protocol PATH` is a test that must fail
+if the search misses the mutant. The search gets 20 CPU minutes for a mutant without a fallback,
+and 1 for a mutant with a fallback.
 
 Each result is stored in build/mutants until the sources change. With CI=true, nothing is reused.
 """
@@ -31,8 +31,6 @@ MUTANTS = ROOT / "tests" / "mutants"
 # The search's budgets in CPU minutes.
 MINUTES = 20.0
 MINUTES_WITH_FALLBACK = 1.0
-# The number of seeds that a `simulate:` fallback tries.
-FALLBACK_SEEDS = 1024
 # The CPU time that a program may need beyond its budget, because a mutant can loop forever.
 OVERRUN_SECONDS = 600
 FAILURE = re.compile(
@@ -81,16 +79,6 @@ def search(tree: Tree, patch: Path, minutes: float, jobs: int) -> str | None:
     return failure and f"search, {seconds[1]} CPU s ({failure[2]}, in {failure[1]})"
 
 
-def hinted_run(tree: Tree, patch: Path, jobs: int) -> str:
-    """Runs seeds with the mutant's own options until one fails."""
-    program = tree.build("simulate", patch)
-    options = ["--scenario", "adversary", *header(patch, "simulate"), "--seeds", str(jobs)]
-    for first in range(0, FALLBACK_SEEDS, jobs):
-        if failure := confirmed_failure(tree, run(program, *options, "--seed", str(first)).stdout):
-            return f"its options ({failure[2]})"
-    raise MutantError(f"not found within {FALLBACK_SEEDS} seeds with its options")
-
-
 def named_test(tree: Tree, patch: Path) -> str:
     """Runs the mutant's test, which must fail with the mutant and pass without it."""
     program, name = header(patch, "test")
@@ -109,16 +97,13 @@ def find(tree: Tree, patch: Path, minutes: float, jobs: int) -> str:
     missed = f"the search missed it in {minutes:g} CPU min" if minutes else "no search was run"
     if header(patch, "test"):
         return f"{named_test(tree, patch)}; {missed}"
-    if header(patch, "simulate"):
-        return f"{hinted_run(tree, patch, jobs)}; {missed}"
     raise MutantError(f"not found: {missed}")
 
 
 def find_once(tree: Tree, patch: Path, minutes: float | None, jobs: int) -> str:
     """Like `find`, but reuses a stored result."""
     if minutes is None:
-        has_fallback = header(patch, "test") or header(patch, "simulate")
-        minutes = MINUTES_WITH_FALLBACK if has_fallback else MINUTES
+        minutes = MINUTES_WITH_FALLBACK if header(patch, "test") else MINUTES
     key = hashlib.sha256(patch.read_bytes() + str(minutes).encode()).hexdigest()[:16]
     result = tree.store / f"{patch.stem}-{key}.txt"
     if result.is_file() and (stored := result.read_text()):

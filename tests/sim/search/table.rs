@@ -50,9 +50,11 @@ pub const TABLE: &[Configuration] = &[
     row("latency", 3, 0.5, latency, &[LATENCY]),
     row("members-5", 6, 0.2, members_5, &[]),
     row("small", 7, 0.8, small, &[]),
-    row("swarm", 5, 2.0, swarm, &[]),
-    row("members-20", 8, 4.0, members_20, &[ALL_FAULTS]),
-    row("members-100", 4, 30.0, members_100, &[]),
+    row("limits", 1, 0.2, limits, &[]),
+    row("removals", 2, 0.1, removals, &[]),
+    row("swarm", 4, 2.0, swarm, &[]),
+    row("members-20", 7, 4.0, members_20, &[ALL_FAULTS]),
+    row("members-100", 3, 30.0, members_100, &[]),
 ];
 
 /// A run with these workloads, and 20 faults within 15 s.
@@ -144,6 +146,26 @@ fn small(seed: u64) -> Adversary {
     let (members, time, faults) = (12, 60 * SECOND, 30);
     Adversary { members, time, faults, small: true, invariants: true, ..Adversary::default() }
         .swarm(seed)
+}
+
+/// Members write up to a low limit on their keys or bytes. The default limits are out of reach.
+fn limits(seed: u64) -> Adversary {
+    let limits: &[_] = match seed % 3 {
+        0 => &[("max_keys_per_member", "8")],
+        1 => &[("max_state_size_per_member", "2KiB"), ("max_value_size", "1KiB")],
+        _ => &[("max_state_size_per_member", "32KiB"), ("max_value_size", "20000")],
+    };
+    let mut how = members_5(seed);
+    how.settings.extend(limits.iter().map(|&(name, value)| (name.to_owned(), value.to_owned())));
+    how
+}
+
+/// Partitions outlast `departed_grace`, so running members drop each other's state and meet again.
+fn removals(_seed: u64) -> Adversary {
+    use Fault::*;
+    let only = vec![Partition, Isolate, OneWayCut, HotKey, ManyKeys];
+    let settings = vec![("departed_grace".to_owned(), "1s".to_owned())];
+    Adversary { time: 60 * SECOND, only, settings, ..short(5, &[]) }
 }
 
 /// Long runs of up to 20 members, with drawn settings and fault types.
