@@ -30,7 +30,7 @@ pub mod subscriber;
 mod tests;
 pub mod topology;
 
-use std::collections::{HashMap, HashSet};
+use std::collections::{BTreeSet, HashMap, HashSet};
 use std::sync::OnceLock;
 use std::time::Duration;
 
@@ -38,7 +38,7 @@ use cluster_gossip::config::settings::Settings;
 use cluster_gossip::model::LifeId;
 use cluster_gossip::model::event::kind;
 use cluster_gossip::model::keys::{
-    SCHEDULE_PREFIX, journal_slot, key, lead_key, topic_key, voter_key,
+    SCHEDULE_PREFIX, SHARED_PREFIX, journal_slot, key, lead_key, topic_key, voter_key,
 };
 use cluster_gossip::store::entries::entry::EntryView;
 use cluster_gossip::store::events::Event;
@@ -46,7 +46,7 @@ use cluster_gossip::store::events::queue::TakeError;
 use cluster_gossip::time::Time;
 use cluster_gossip::wire::value::{self, Plain};
 
-use crate::world::{self, SimNode, World};
+use crate::world::{self, START, SimNode, World};
 pub use bans::takes_part;
 use events::Viewer;
 pub use oracle::Oracle;
@@ -296,7 +296,10 @@ pub fn sizes(world: &World) -> Result<(), String> {
                 .fold((0, 0), |(keys, bytes), e| (keys + 1, bytes + e.size()))
         };
         same_size(&node.id, "of its own", hosts(node.nonce), node.store.own_size())?;
-        let keys = node.store.shared_keys();
+        // The copies of a member that died while it was banned have no winning version.
+        let carried = node.store.get_prefix(START, None, SHARED_PREFIX, true);
+        let carried = carried.iter().map(|view| view.key()[SHARED_PREFIX.len()..].into());
+        let keys: BTreeSet<Box<str>> = carried.chain(node.store.shared_keys()).collect();
         // Copies of removed members that are kept for their journals do not count.
         let listed = node.store.members.list(true);
         let is_listed = |life: LifeId| listed.iter().any(|member| member.life.nonce == life);
