@@ -74,7 +74,7 @@ class Tree:
 
     def build(self, program: str, patch: Path | None) -> Path:
         """Builds a program with a patch. The result is valid until the next build."""
-        self._restore()
+        self.restore()
         if patch:
             apply(patch, TREE)
         unset = ("CARGO_TARGET_DIR", "CARGO_BUILD_TARGET", "RUSTFLAGS")
@@ -101,8 +101,8 @@ class Tree:
             Path(shutil.copy2(self.build(program, None), path.with_suffix(".tmp"))).replace(path)
         return path
 
-    def _restore(self) -> None:
-        """Writes only the files that differ, because Cargo compares modification times."""
+    def restore(self) -> None:
+        """Removes the patch. Writes only changed files, because Cargo compares their times."""
         for name in list_files(TREE, INPUTS + OTHERS) - self.sources.keys():
             (TREE / name).unlink()
         for name, content in self.sources.items():

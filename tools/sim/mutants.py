@@ -2,7 +2,8 @@
 """Measures how soon the seed search finds injected bugs. `make mutants` runs all of them.
 
 Each file in tests/mutants is a patch that injects one bug. The search runs on a patched copy of the
-tree, with its ordinary table, until a seed fails. The unpatched tree must pass that seed.
+tree, with its ordinary table and the unpatched tree's seeds, until a seed fails. The unpatched tree
+must pass that seed.
 
 A patch can name a fallback before its first "---": `test: protocol PATH` is a test that must fail
 if the search misses the mutant. The search gets 20 CPU minutes for a mutant without a fallback,
@@ -71,7 +72,11 @@ def confirmed_failure(tree: Tree, output: str) -> re.Match[str] | None:
 def search(tree: Tree, patch: Path, minutes: float, jobs: int) -> str | None:
     """Runs the ordinary search on a mutant. Describes what found it, if anything did."""
     options = ["--fail-fast", "--minutes", str(minutes), "--jobs", str(jobs)]
-    output = run(tree.build("simulate", patch), "search", *options, minutes=minutes).stdout
+    program = tree.build("simulate", patch)
+    # The search derives its seeds from the tree. With seeds of its own, each mutant could stop at
+    # an unrelated bug that `make sim-search` has not reached.
+    tree.restore()
+    output = run(program, "search", *options, minutes=minutes).stdout
     seconds = re.search(r"^searched for (\S+) CPU s$", output, re.MULTILINE)
     if not seconds:
         raise MutantError(f"the search did not finish: {output[-300:]}")
