@@ -165,8 +165,13 @@ fn seedless_member_returns_with_raised_generation() {
                 world.move_to(0, new_address(0));
             }
             world.heal();
-            converge(&mut world, seed, 300 * SECOND);
+            let has_contact = |w: &World| status(w, 0, "m1") == Some(MemberStatus::Alive);
+            assert!(world.run_until(300 * SECOND, MS, has_contact), "seed {seed}");
+            // A few round trips must suffice. Given seconds, m0 would eventually send a packet
+            // whose reply budget happens to fit the challenge.
+            world.run(100 * MS);
             assert_eq!(listed(&world), Some(world.nodes[0].nonce), "seed {seed}");
+            converge(&mut world, seed, 300 * SECOND);
         }
     }
 }
