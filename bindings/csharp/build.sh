@@ -53,10 +53,11 @@ find_sources() {
     done < <(find "$@" -name '*.cs' -not -path '*/obj/*' -not -path '*/bin/*' | LC_ALL=C sort)
 }
 
-# is_new FILE SOURCE...: whether nothing has changed since the file was built
+# is_new FILE SOURCE...: whether nothing has changed since the file was built. A missing source
+# counts as a change.
 is_new() {
     local always=(bindings/csharp/build.sh "${framework%/ref/*}")
-    [[ -e $1 && -z $(find "${@:2}" "${always[@]}" -newer "$1" -print -quit) ]]
+    [[ -e $1 && -z $(find "${@:2}" "${always[@]}" -newer "$1" -print -quit 2>&1) ]]
 }
 
 # own_inputs FLAG...: the assemblies and sources of this checkout that compiler flags name

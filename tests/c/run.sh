@@ -94,13 +94,14 @@ one() { # NAME COMMAND...
 }
 
 # Runs the compiler, unless the same command has succeeded since the last change of a source.
+# A deleted file shows in the time of its directory, and a deleted directory as an error.
 compile() { # NAME COMMAND...
     stamp=$out/$1.built
     shift
     command="$* $("$1" --version 2>&1 | head -n 1)"
     if [ "$(cat "$stamp" 2>/dev/null)" = "$command" ] &&
         [ -z "$(find "$here" "$root/include" "$root/bindings/cpp" "$root/tests/conformance/peers" \
-            "$root/examples/demo" -type f -newer "$stamp")" ]; then
+            "$root/examples/demo" -newer "$stamp" 2>&1)" ]; then
         return 0
     fi
     rm -f "$stamp"

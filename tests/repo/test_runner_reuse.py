@@ -1,6 +1,7 @@
 """The runner reuses a result exactly as long as nothing that could change it has changed."""
 
 import os
+import re
 import subprocess
 from dataclasses import replace
 from pathlib import Path
@@ -104,6 +105,41 @@ def test_page_or_module_that_a_test_names_is_an_input(project):
         assert project.run() == expected
 
 
+def test_quoted_path_selects_only_that_page(project):
+    project.write("a/test_first.py", 'open("../b/README.md")')
+    project.write("a/other_test.go", '// See "README.md".')
+    project.steps[0] = suite("a", reads="a/ a/test_first.py")
+    project.run()
+    for name, expected in ("b/README.md", "a"), ("core/README.md", ""):
+        project.write(name, "text")
+        assert project.run() == expected
+
+
+@pytest.mark.parametrize("removal", ["rm bindings/cpp/header", "rm -r bindings/cpp"])
+@pytest.mark.parametrize(
+    "script, function, call",
+    [
+        ("tests/c/run.sh", "compile", "compile program touch out/ran"),
+        ("bindings/csharp/build.sh", "is_new", "is_new out/ran bindings/cpp || touch out/ran"),
+    ],
+)
+def test_build_script_notices_a_deleted_source(tmp_path, script, function, call, removal):
+    definition = re.search(rf"(?ms)^{function}\(\) .*?^}}", (ROOT / script).read_text())[0]
+
+    def build(change):
+        """Returns whether the script compiles after this change."""
+        variables = "root=. here=include out=out framework=include"
+        commands = [variables, definition, change, call, "test out/ran -nt aged"]
+        return subprocess.run(["bash", "-c", "\n".join(commands)], cwd=tmp_path).returncode == 0
+
+    directories = "out include bindings/cpp bindings/csharp tests/conformance/peers examples/demo"
+    files = "aged bindings/cpp/header bindings/csharp/build.sh"
+    age_all = "find . -exec touch -t 200001010000 {} +"
+    assert build(f"mkdir -p {directories} && touch {files} && {age_all}")
+    assert not build(age_all)
+    assert build(removal)
+
+
 def test_undone_change_makes_the_old_result_valid_again(project):
     project.run()
     project.write("a/data", "other")
@@ -119,6 +155,7 @@ def test_command_variable_and_tool_are_inputs(project, monkeypatch):
     project.steps[0] = suite("a", tools="tool")
     project.run()
     assert [project.run(SIM_SEED="7"), project.run(SSH_TTY="other")] == ["ab", ""]
+    assert project.run(ROLLOUTS="50") == "ab"
     version.write_text("2")
     assert project.run() == "a"
     project.steps[1] = suite("b", "true --other")
@@ -208,6 +245,7 @@ def readers():
         ("docs/start.md", "readme lint-width", "protocol sim-search c-asan fuzz"),
         ("bindings/cpp/README.md", "c-plain readme", "protocol sim-search"),
         ("bindings/go/README.md", "go readme", "protocol sim-search"),
+        ("docs/adr/README.md", "readme", "go csharp netns backplanes c-asan compat-clusters"),
         ("Makefile", "protocol python model lint-go", ""),
     ],
 )

@@ -3,8 +3,9 @@
 A suite lists patterns in `reads`:
 
 - `tests/c/` selects everything below that directory, except Markdown pages and pytest modules.
-  Those count only if a pattern without a final slash selects them, or if a test file that the suite
-  reads imports or quotes their name, as in `from test_upgrade import Cluster` or `"servers.md"`.
+  Those count only if a pattern without a final slash selects them, or if a Python test file that
+  the suite reads imports or quotes their name, as in `from test_upgrade import Cluster` or
+  `"servers.md"`. A quoted name selects every page whose path ends with it.
 - Any other pattern is a glob, in which `*` also matches slashes.
 
 A file that no `owners` pattern covers counts for every suite. So a new directory causes needless
@@ -21,12 +22,12 @@ import re
 import subprocess
 from collections.abc import Iterable
 from functools import cached_property
-from pathlib import Path, PurePosixPath
+from pathlib import Path
 
 NAMED_FILE = re.compile(r"(?:^|/)test_\w+\.py$|\.md$")
 # As in `make test-all > all.log`, which would otherwise change an input of every suite.
 SAVED_OUTPUT = re.compile(r"(?!CMakeLists)[^/]*\.(log|out|err|txt)|(log|out|output)\d*")
-MENTION = re.compile(rb"""(?<=from )test_\w+|(?<=import )test_\w+|[\w.-]+\.md(?=["'`])""")
+MENTION = re.compile(rb"""(?<=from )test_\w+|(?<=import )test_\w+|[\w./-]+\.md(?=["'`])""")
 
 
 def select(names: Iterable[str], patterns: Iterable[str]) -> set[str]:
@@ -54,7 +55,7 @@ class File:
     @cached_property
     def mentions(self) -> set[str]:
         content = self.path.read_bytes() if self.path.is_file() else b""
-        return {word.decode() for word in MENTION.findall(content)}
+        return {word.decode().lstrip("./") for word in MENTION.findall(content)}
 
 
 def status(path: Path) -> tuple[int, int, int] | None:
@@ -93,7 +94,9 @@ class Sources:
     def by_mention(self) -> dict[str, list[str]]:
         found: dict[str, list[str]] = {}
         for name in filter(NAMED_FILE.search, self.files):
-            found.setdefault(PurePosixPath(name).name.removesuffix(".py"), []).append(name)
+            parts = name.removesuffix(".py").split("/")
+            for start in range(len(parts)):
+                found.setdefault("/".join(parts[start:]), []).append(name)
         return found
 
     def read_by(self, patterns: str) -> set[str]:
@@ -101,7 +104,7 @@ class Sources:
         unread = list(found)
         while unread:
             name = unread.pop()
-            if "test" in name.lower() and not name.endswith(".md"):
+            if "test" in name.lower() and name.endswith(".py"):
                 for word in self.files[name].mentions & self.by_mention.keys():
                     unread += [each for each in self.by_mention[word] if each not in found]
                     found.update(self.by_mention[word])

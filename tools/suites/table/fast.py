@@ -75,7 +75,8 @@ def bindings(level: Level) -> list[Step]:
             "go",
             "bindings/go/test.sh",
             "build-go",
-            reads="examples/ tests/conformance/ tests/edge-cases.txt tests/golden/",
+            reads="bindings/go/README.md examples/ tests/conformance/ tests/edge-cases.txt"
+            " tests/golden/",
         ),
         script(
             "node",
