@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import itertools
 import os
+import site
 import subprocess
 import sys
 import textwrap
@@ -33,6 +34,12 @@ def pytest_configure(config: pytest.Config) -> None:
     names_file = any(".py" in argument for argument in config.args)
     if not (os.environ.get("TEST_ALL") or names_file or config.option.markexpr):
         config.option.markexpr = "not slow"
+    # As in the checkout's conftest.py, which pytest does not load from this directory: the system's
+    # own pytest borrows the packages that `make setup` has installed.
+    packages = ROOT / "build/venv/lib/python{}.{}/site-packages".format(*sys.version_info)
+    if os.name == "posix" and sys.prefix == sys.base_prefix and packages.is_dir():
+        site.addsitedir(str(packages))
+        sys.executable = str(ROOT / "build/venv/bin/python")
 
 
 def until(what: str, probe: Callable[[], T]) -> T:
