@@ -8,7 +8,7 @@ use cluster_gossip::model::MemberStatus;
 use cluster_gossip::model::event::kind;
 use cluster_gossip::time::Time;
 use gossip_sim::faults::dns::{self, Incident};
-use gossip_sim::run::{MS, SECOND, must, seeds};
+use gossip_sim::run::{MS, SECOND, must, seeds, status};
 use gossip_sim::world::{Network, REGISTRY, Start, World};
 
 use super::leaders::{NAME, check, elected, succession, the_leader};
@@ -310,6 +310,30 @@ fn dropped_leader_stays_out_until_it_is_listed_and_back_in_touch() {
         assert_eq!(the_leader(seed, &world), 1);
         world.leave(1);
         succession(seed, &mut world, 1);
+    }
+}
+
+/// The others may have elected a leader without the dropped voter just before they reply to it.
+#[test]
+fn relisted_voter_stays_out_for_a_lease_after_the_replies() {
+    for seed in seeds(4) {
+        let mut world = deployment(seed, 3);
+        world.partition(&[0]);
+        omit(&mut world, 0);
+        succession(seed, &mut world, 0);
+        list_again(&mut world, 0);
+        world.run(LONG);
+        // A node that knows a leader gives that as its reason, instead of its fence.
+        (1..3).for_each(|node| world.resign(node, NAME));
+        world.run(SECOND);
+        world.heal();
+        let has_contact =
+            |w: &World| (1..3).any(|n| status(w, 0, &format!("p{n}")) == Some(MemberStatus::Alive));
+        assert!(world.run_until(LONG, MS, has_contact), "seed {seed}");
+        let contact = world.now;
+        let is_back = |w: &World| !w.nodes[0].engine.explain_candidacy(NAME).contains("unlisted");
+        assert!(world.run_until(LONG, MS, is_back), "seed {seed}");
+        assert!(world.now >= contact + LEASE, "seed {seed}: {:?}", world.now.since(contact));
     }
 }
 

@@ -414,3 +414,24 @@ fn many_values_have_a_carrier_soon_after_a_death_and_then_cost_nothing() {
     world.run(SECOND);
     assert!((0..10_000).all(|n| carriers(&world, 0, &format!("k{n}")) == 1));
 }
+
+/// Some of m2's values are the turn of m1, which has crashed. m0 could wait for its own turn if it
+/// stayed, but it may be the last member that has these values.
+#[test]
+fn leaving_member_republishes_orphans_out_of_turn() {
+    let mut world = at_rest(0, Network::default(), 4);
+    let keys = || (0..20).map(|n| format!("k{n}"));
+    keys().for_each(|key| share(&mut world, 2, &key, "v"));
+    world.run(10 * SECOND);
+    let republished = |world: &World| {
+        let copies = keys().map(|key| world.nodes[3].store.shared_copies(&key));
+        copies.filter(|copies| copies.iter().any(|c| c.head().life.id.as_str() != "m2")).count()
+    };
+    world.kill(1);
+    world.leave(2);
+    world.run(5 * MS);
+    assert!(republished(&world) < 20, "some values wait for m1");
+    world.leave(0);
+    world.run(20 * MS);
+    assert_eq!(republished(&world), 20);
+}
