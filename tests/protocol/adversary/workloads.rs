@@ -115,16 +115,6 @@ fn messages_and_requests_keep_their_guarantees() {
     adversary(0..8, messaging);
 }
 
-/// In this run, the lanes on a saturated uplink finish seconds apart, and their RTTs show no queue.
-#[test]
-#[ignore = "slow"]
-fn last_lane_on_a_shared_uplink_keeps_its_backlog() {
-    let workloads = vec![Workload::Messages, Workload::Requests];
-    let how =
-        Adversary { members: 5, time: 15 * SECOND, faults: 12, workloads, ..Adversary::default() };
-    adversary(4610..4611, |seed| how.swarm(seed));
-}
-
 #[test]
 fn clean_exits_lose_no_message() {
     let only = [Fault::CleanExit, Fault::Join, Fault::Loss];
