@@ -130,7 +130,7 @@ def test_build_script_notices_a_deleted_source(tmp_path, script, function, call,
         """Returns whether the script compiles after this change."""
         variables = "root=. here=include out=out framework=include"
         commands = [variables, definition, change, call, "test out/ran -nt aged"]
-        return subprocess.run(["bash", "-c", "\n".join(commands)], cwd=tmp_path).returncode == 0
+        return subprocess.call(["bash", "-c", "\n".join(commands)], cwd=tmp_path) == 0
 
     directories = "out include bindings/cpp bindings/csharp tests/conformance/peers examples/demo"
     files = "aged bindings/cpp/header bindings/csharp/build.sh"
