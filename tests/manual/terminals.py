@@ -125,6 +125,9 @@ class Desk:
         self.port = free_ports()
         print("ports from", self.port)
         self.env = {**os.environ, "TERM": "dumb", "NO_COLOR": "1"}
+        # At a terminal, Python writes whole lines. Unbuffered, it writes each argument of print()
+        # separately, and a log line from another thread can land between them.
+        self.env.pop("PYTHONUNBUFFERED", None)
         self.terminals: list[Terminal] = []
         self.script("venv/bin/python", sys.executable)
         self.script("venv/bin/cluster-gossip", COMMAND)
