@@ -239,6 +239,7 @@ def readers():
             "python scenario servers backplanes compat released-tests lint-python",
             "protocol sim-search go csharp fuzz",
         ),
+        ("cli/src/main.rs", "cli lead dashboard readme service-pages", "protocol python go"),
         ("bindings/go/node.go", "go scenario actors compat lint-go", "protocol python servers"),
         ("tests/deployments/test_servers.py", "servers lint-python", "netns reloads protocol"),
         ("tests/protocol/sync/repair.rs", "protocol lint-rust", "python go netns"),

@@ -108,7 +108,7 @@ def deployments() -> list[Step]:
         python(
             "service-pages",
             "tests/manual/test_service_pages.py",
-            "build",
+            "build build-rust",
             "app-servers",
             "README.md docs/services.md",
         ),
