@@ -25,7 +25,7 @@ GOSSIP_WAIT_MEMBERS = 1
 
 
 def join(library: ctypes.CDLL, index: int, members: int, seeds: str) -> bool:
-    """Opens a node, and waits until it is ready. The C API is common to all releases."""
+    """Opens a node, and waits until it is ready."""
     node, watch, no_error = ctypes.c_uint64(), ctypes.c_uint64(), (None, ctypes.c_size_t(0))
     settings = f"cluster=cold\nbind=127.0.0.1:{FIRST_PORT + index}\nseeds={seeds}\nlog_level=error"
     goal = (GOSSIP_WAIT_MEMBERS, ctypes.c_uint64(members), None)

@@ -1,7 +1,7 @@
 // Measures calls beside state that does not concern them, at two sizes: `make bench-costs`.
 //
-// Each figure is the median of several rounds, in processor time of the calling thread. The program
-// uses only released functions, so LD_LIBRARY_PATH can give it the library of a release.
+// Each figure is the median of several rounds, in processor time of the calling thread.
+// LD_LIBRARY_PATH can give the program another build of the library.
 #include <stdio.h>
 #include <stdlib.h>
 #include <time.h>

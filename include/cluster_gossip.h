@@ -18,7 +18,7 @@
  *     int main(void) {
  *         gossip_node node;
  *         gossip_sub sub;
- *         gossip_status status = gossip_open_text("defaults=2", &node, NULL, 0);
+ *         gossip_status status = gossip_open_text("cluster=hello", &node, NULL, 0);
  *         if (status) return puts(gossip_last_error(status)), 1;
  *         gossip_subscribe(node, GOSSIP_EVENT_ENTRY_CHANGED, NULL, "greeting", GOSSIP_NUL,
  *                          GOSSIP_SUB_INITIAL, on_event, NULL, NULL, &sub);
@@ -91,7 +91,7 @@
 #include <stdint.h>
 
 // The version of this header as 0xMMmmpp00.
-#define GOSSIP_VERSION_NUMBER 0x00040000
+#define GOSSIP_VERSION_NUMBER 0x00050000
 // As the length of a key or text: it ends at its NUL.
 #define GOSSIP_NUL SIZE_MAX
 // As a quorum: a majority of a voter set that follows the candidates.
@@ -293,7 +293,7 @@ const char *gossip_last_error(gossip_status status);
 
 /* ---- library: version, and the table of settings ---- */
 
-// Version of this interface. While it stays the same, functions are added but never changed.
+// Version of this interface. While it stays the same, no function changes its signature.
 #define GOSSIP_ABI_VERSION 1
 // Flag of a setting: gossip_reconfigure can change it while the node is open.
 #define GOSSIP_SETTING_LIVE 0x1u
@@ -309,11 +309,6 @@ const char *gossip_version(void);
 
 // Number of settings.
 size_t gossip_setting_count(void);
-
-// Finds a setting by its name, and writes its index for the functions below.
-//
-// GOSSIP_ERR_UNKNOWN_SETTING (errbuf suggests similar names).
-gossip_status gossip_setting_find(const char *name, size_t *index, char *errbuf, size_t errbuf_len);
 
 // The name of the setting at an index below gossip_setting_count(). This text and those of the
 // functions below are static; NULL past the end.
@@ -446,8 +441,6 @@ gossip_status gossip_config_load(gossip_config config,
 // The node's task has died, or a later process has taken over its id; the event's text says which.
 // Close the node.
 #define GOSSIP_STATE_FAILED 7
-// The value of the setting `defaults` with which a binding's `join` opens its node.
-#define GOSSIP_JOIN_DEFAULTS 2
 // The time for which `join` waits until its node is synced.
 #define GOSSIP_JOIN_TIMEOUT_MS 15000
 // Format: the protobuf message cluster.gossip.GossipState, as Proto.Actor encodes it.
@@ -456,8 +449,8 @@ gossip_status gossip_config_load(gossip_config config,
 #define GOSSIP_FORMAT_JSON 2
 // Format: the text format of Prometheus.
 #define GOSSIP_FORMAT_PROMETHEUS 3
-// Value of `wait` in gossip_watch_node and gossip_wait_explain: at least `number` members are
-// alive, as in gossip_wait_for_members.
+// Value of `wait` in gossip_watch_node: at least `number` members are alive, as in
+// gossip_wait_for_members.
 #define GOSSIP_WAIT_MEMBERS 1
 // Value of `wait`: the node is synced, as in gossip_wait_synced.
 #define GOSSIP_WAIT_SYNCED 2
@@ -490,7 +483,7 @@ gossip_status gossip_config_load(gossip_config config,
 // so it precedes later messages of any member. A receiver that is silent for 250 ms is skipped.
 #define GOSSIP_WAIT_DELIVERED 12
 // Value of `wait`: like GOSSIP_WAIT_DELIVERED, but only for the listeners of the topic `name`.
-// With defaults=2, it also skips a receiver that has held up sends for 250 ms, as on a slow link.
+// It also skips a receiver that has held up sends for 250 ms, as on a slow link.
 #define GOSSIP_WAIT_ORDERED 13
 // Value of `wait`: the messages sent before the watch began no longer depend on this node. It ends
 // with GOSSIP_ERR_NOT_FOUND if they are dropped for a member that may still run. With `number` 0,
@@ -592,8 +585,7 @@ gossip_status gossip_leave(gossip_node node, int32_t timeout_ms);
 // Call this after gossip_leave_nowait if your own wait for GOSSIP_WAIT_LEFT has timed out, because
 // the process may exit next. gossip_leave does so itself.
 //
-// If the node is still waiting for its handlers, it announces its departure now with defaults=2,
-// and otherwise warns.
+// If the node is still waiting for its handlers, it announces its departure now.
 gossip_status gossip_leave_timed_out(gossip_node node);
 
 // Leaves the cluster without waiting. GOSSIP_EVENT_NODE_STATE with GOSSIP_STATE_LEFT reports the
@@ -602,8 +594,8 @@ gossip_status gossip_leave_nowait(gossip_node node);
 
 // Leaves the cluster, and waits only for the flush of gossip_leave. That takes at most
 // leave_timeout, or longer while receivers of messages make progress. Returns at once if the node
-// has nothing to flush. For destructors and exit handlers. Includes gossip_abandon_leases and
-// gossip_stop_jobs. Also waits for the last save of the shared_file.
+// has nothing to flush. For destructors and exit handlers. Includes gossip_stop_jobs. Also
+// waits for the last save of the shared_file.
 //
 // GOSSIP_ERR_TIMEOUT if shared values, journal entries, bans or messages may be lost.
 // GOSSIP_ERR_FAILED.
@@ -642,19 +634,6 @@ gossip_status gossip_wait_for_members(gossip_node node, size_t alive, int32_t ti
 //
 // An observer that has lost its server waits for the next one.
 gossip_status gossip_wait_synced(gossip_node node, int32_t timeout_ms);
-
-// Explains why a wait has failed: what is missing, and what the seeds answer.
-//
-// Returns the same as the wait would with a timeout_ms of 0, and writes the explanation to errbuf,
-// as "2 of 3 members are present after 10 s; seed db1:4711: no answer". `wait` is one of
-// GOSSIP_WAIT_*, `alive` as in gossip_wait_for_members, for gossip_wait_topology the version
-// (otherwise ignored), and waited_ms the time for which you have waited (-1: not mentioned).
-gossip_status gossip_wait_explain(gossip_node node,
-                                  int32_t wait,
-                                  size_t alive,
-                                  int64_t waited_ms,
-                                  char *errbuf,
-                                  size_t errbuf_len);
 
 // Describes the node in a page of text for people: id, addresses, seeds, members, dropped packets
 // by cause. The form may change in any version. Free *out with gossip_bytes_free.
@@ -788,8 +767,8 @@ gossip_status gossip_statistics_read(const void *heartbeat,
 // Flag of gossip_get: fail with GOSSIP_ERR_NOT_READY unless the node is synced, instead of
 // returning a partial result.
 #define GOSSIP_GET_SYNCED 0x8u
-// Flag of gossip_get with GOSSIP_GET_SHARED: if the node has defaults=2, a text that spells a
-// boolean or a number, such as "false", is returned as that value.
+// Flag of gossip_get with GOSSIP_GET_SHARED: a text that spells a boolean or a number, such as
+// "false", is returned as that value.
 #define GOSSIP_GET_PARSED 0x10u
 // Flag of gossip_set_with and gossip_set_plain: write nothing if the entry already has this type
 // and value, and neither has a time to live.
@@ -895,14 +874,7 @@ gossip_status gossip_set_double(gossip_node node,
 // GOSSIP_ERR_LEFT, GOSSIP_ERR_BANNED, GOSSIP_ERR_ID_TAKEN, GOSSIP_ERR_OBSERVER, GOSSIP_ERR_FAILED.
 gossip_status gossip_delete(gossip_node node, const char *key, size_t key_len);
 
-// Like gossip_delete, with an errbuf that names the key.
-gossip_status gossip_delete_with(gossip_node node,
-                                 const char *key,
-                                 size_t key_len,
-                                 char *errbuf,
-                                 size_t errbuf_len);
-
-// Like gossip_delete_with. *seq (may be NULL) receives the sequence number of the deletion, for
+// Like gossip_delete. *seq (may be NULL) receives the sequence number of the deletion, for
 // gossip_wait_held.
 gossip_status gossip_delete_seq(gossip_node node,
                                 const char *key,
@@ -1011,7 +983,7 @@ gossip_status gossip_any_unpack(const void *value,
                                 const char *type_name,
                                 gossip_bytes **out);
 
-// The sequence number: starts at 1 in each life of the member and grows with each set and delete.
+// The sequence number: starts again in each life of the member and grows with each set and delete.
 // For an entry of a journal, its position. 0 for NULL.
 uint64_t gossip_entry_seq(const gossip_entry *entry);
 
@@ -1084,17 +1056,10 @@ gossip_status gossip_journal_get(gossip_node node,
                                  size_t max,
                                  gossip_entries **out);
 
-// Deletes a journal of this node with all its entries.
+// Deletes a journal of this node with all its entries. *seq (may be NULL) receives the sequence
+// number of the deletion, for gossip_wait_held.
 //
 // GOSSIP_ERR_NOT_FOUND (there is no such journal), and the errors of gossip_delete.
-gossip_status gossip_journal_delete(gossip_node node,
-                                    const char *key,
-                                    size_t key_len,
-                                    char *errbuf,
-                                    size_t errbuf_len);
-
-// Like gossip_journal_delete. *seq (may be NULL) receives the sequence number of the deletion, for
-// gossip_wait_held.
 gossip_status gossip_journal_delete_seq(gossip_node node,
                                         const char *key,
                                         size_t key_len,
@@ -1324,18 +1289,6 @@ gossip_status gossip_roster(gossip_node node,
 // was delivered, with its value.
 #define GOSSIP_VIEW_REMOVED 3
 
-// Checks the arguments that name events or entries, as in gossip_subscribe, without a node: errbuf
-// says which of them is wrong. For calls without an errbuf, after they have failed.
-//
-// GOSSIP_ERR_INVALID_ARGUMENT, GOSSIP_ERR_INVALID_KEY.
-gossip_status gossip_filter_check(uint32_t kinds,
-                                  const char *member,
-                                  const char *key,
-                                  size_t key_len,
-                                  uint32_t flags,
-                                  char *errbuf,
-                                  size_t errbuf_len);
-
 // Subscribes a callback to events of a node.
 //
 // - kinds: the kinds of event, one or more of GOSSIP_EVENT_*.
@@ -1553,8 +1506,8 @@ gossip_status gossip_queue_free(gossip_queue queue);
 #define GOSSIP_EVENT_SYNCED 0x20000u
 // Agreement was reached, has changed its value or was lost.
 //
-// Only for subscriptions of gossip_watch_subscribe; others may request it, but never get it. Code:
-// GOSSIP_CONSENSUS_*. Entry: one with the agreed value.
+// Only for subscriptions of gossip_watch_subscribe. Code: GOSSIP_CONSENSUS_*. Entry: one with the
+// agreed value.
 #define GOSSIP_EVENT_CONSENSUS 0x40000u
 // The set of present members has changed, and has then stayed the same for a second.
 //
@@ -1804,8 +1757,8 @@ gossip_status gossip_watch_held(gossip_node node,
 //   gossip_entries_free.
 //
 // GOSSIP_ERR_TIMEOUT: errbuf names the members that disagree, lack the key, or are not proven to
-// hold the entry. For gossip_watch_node it has the text of gossip_wait_explain, with the watch's
-// age. With a timeout_ms of 0 you learn the present state. At once: GOSSIP_ERR_LEFT,
+// hold the entry. For gossip_watch_node it names what is missing, and what the seeds
+// answer. With a timeout_ms of 0 you learn the present state. At once: GOSSIP_ERR_LEFT,
 // GOSSIP_ERR_BANNED or GOSSIP_ERR_FAILED if the node is in that state, GOSSIP_ERR_NOT_FOUND (a
 // member that must hold the entry is unknown, banned or has left), GOSSIP_ERR_LIMIT (the cluster
 // is larger than topology_members), GOSSIP_ERR_WOULD_DEADLOCK (in a callback of the node, if other
@@ -1909,14 +1862,6 @@ gossip_status gossip_owns(gossip_node node,
                           uint32_t flags,
                           size_t *place);
 
-// Fails as gossip_owners would with these arguments, and errbuf says why.
-gossip_status gossip_owners_check(gossip_node node,
-                                  size_t count,
-                                  const char *tag,
-                                  uint32_t flags,
-                                  char *errbuf,
-                                  size_t errbuf_len);
-
 // Subscribes a callback to GOSSIP_EVENT_OWNERS. It comes when any answer for the members with
 // `tag` may have changed: by members, their tags, weights and zones, or by readiness. The first
 // one comes as soon as the node is synced. The other arguments are as in gossip_subscribe.
@@ -1952,9 +1897,10 @@ gossip_status gossip_owners_queue(gossip_node node,
 //   GOSSIP_QUORUM_AUTO: a majority of a voter set that follows the candidates.
 // - lease_ms: 500 to 60000; 0 for 3000. With a quorum, a new candidate waits that long.
 //
-// Most programs need only gossip_run_as_leader. Here, gossip_term_wait waits for a term.
-// GOSSIP_EVENT_LEADER and GOSSIP_WAIT_TERM_END report its end; the node stays a candidate.
-// gossip_watch_free and gossip_leave resign at once, so stop the work first.
+// Most programs need only gossip_run_as_leader. A candidate is a job without retries that keeps
+// its lease between two runs: take each term with gossip_term_wait. GOSSIP_EVENT_LEADER and
+// GOSSIP_WAIT_TERM_END report its end, and gossip_watch_free resigns. gossip_leave ends the term,
+// and waits for the work unless the calling thread has taken the term.
 //
 // GOSSIP_ERR_INVALID_ARGUMENT (also if the node stands under this name already), GOSSIP_ERR_LIMIT
 // (more than 64 names), GOSSIP_ERR_OBSERVER, GOSSIP_ERR_LEFT, GOSSIP_ERR_BANNED.
@@ -1994,9 +1940,9 @@ gossip_status gossip_leader(gossip_node node,
 #define GOSSIP_JOB_ONCE 1
 // Flag of a job: a failure of the work does not end it. The node logs the failure, releases the
 // lease, and campaigns again after a backoff of 1 s that doubles up to 30 s. It has no effect
-// together with GOSSIP_JOB_ONCE. With defaults=2, this is the default.
+// together with GOSSIP_JOB_ONCE. This is the default.
 #define GOSSIP_JOB_RETRY 2
-// Flag of a job: a failure of the work ends it, even with defaults=2.
+// Flag of a job: a failure of the work ends it.
 #define GOSSIP_JOB_NO_RETRY 256
 
 // Calls `work` on this thread whenever this node leads the election `name`.
@@ -2020,8 +1966,8 @@ gossip_status gossip_run_as_leader(gossip_node node,
 
 // Starts to campaign for a job, whose terms you take with gossip_term_wait.
 //
-// Unlike a plain candidate, a job holds the lease for as long as its work runs: leaving never
-// releases the lease early. gossip_watch_free declares that the work has stopped, and resigns.
+// A job holds the lease for as long as its work runs: leaving never releases the lease early.
+// gossip_watch_free declares that the work has stopped, and resigns.
 //
 // - name, quorum, lease_ms: as in gossip_watch_leader. Prefer GOSSIP_QUORUM_AUTO.
 // - watchdog_ms: the term ends if gossip_term_progress is not called for this long; 0 for none.
@@ -2069,7 +2015,7 @@ gossip_status gossip_term_progress(gossip_watch watch, uint64_t term);
 
 // Reports that the work of a term has failed, and learns whether the job should go on.
 //
-// `message` is always logged. *goes_on is 1 with GOSSIP_JOB_RETRY, and also if the term was
+// `message` is always logged. *goes_on is 1 if the job is retried, and also if the term was
 // already lost, because canceled work often fails with an error of its own. Otherwise it is 0:
 // free the watch, and pass the failure on. Call this before gossip_term_done.
 gossip_status gossip_term_failed(gossip_watch watch,
@@ -2091,15 +2037,9 @@ gossip_status gossip_job_stop(gossip_watch job);
 // gossip_leave and gossip_leave_flush do this themselves. Call it before gossip_leave_nowait, so
 // that a successor need not wait for the leases to run out.
 //
-// GOSSIP_OK when the work has stopped, or leave_timeout after the first call; with defaults=2,
-// 25 s unless leave_timeout is set. GOSSIP_ERR_TIMEOUT if timeout_ms passes first.
+// GOSSIP_OK when the work has stopped, or 25 s after the first call; leave_timeout replaces the
+// 25 s if it is set. GOSSIP_ERR_TIMEOUT if timeout_ms passes first.
 gossip_status gossip_stop_jobs(gossip_node node, int32_t timeout_ms);
-
-// Lets the leases of plain candidates run out when the node leaves, instead of releasing them.
-//
-// Call it before you leave if their work may still be running. gossip_leave_flush does this
-// itself. Until the node leaves, gossip_watch_free still releases a lease.
-gossip_status gossip_abandon_leases(gossip_node node);
 
 
 /* ---- schedules: jobs that run at set times on one member ---- */
@@ -2258,8 +2198,8 @@ gossip_status gossip_share_plain(gossip_node node,
 // default first. Never waits for the network.
 //
 // The call keeps the default and returns GOSSIP_OK if the key has no value, the node is not synced
-// yet, or the value has another kind. It reports the last case like gossip_shared_reject. With
-// defaults=2, it also accepts a text that spells the value, such as "false".
+// yet, or the value has another kind. It reports the last case like gossip_shared_reject. It also
+// accepts a text that spells the value, such as "false".
 //
 // GOSSIP_ERR_INVALID_KEY, GOSSIP_ERR_RESERVED_KEY, GOSSIP_ERR_ID_TAKEN.
 gossip_status gossip_shared_bool(gossip_node node, const char *key, size_t key_len, int32_t *value);

@@ -24,6 +24,7 @@ macro_rules! statuses {
         /// changed.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
         #[repr(i32)]
+        #[non_exhaustive]
         #[allow(missing_docs)] // `Status::text` documents each
         pub enum Status { $($variant = $code,)* }
 
@@ -106,6 +107,8 @@ statuses! {
           the roster.";
     NotReady = -29, c"GOSSIP_ERR_NOT_READY", true,
         c"The node is not synced yet, or knows fewer owners than owners_min; try again later.";
+    RequestFailed = -30, c"GOSSIP_ERR_REQUEST_FAILED", false,
+        c"The handler of the request returned an error.";
 }
 
 impl Status {
@@ -145,72 +148,6 @@ impl Status {
     }
 }
 
-/// A status code of the C API. Released Rust programs match [`Status`] exhaustively, so later codes
-/// are added here.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Code {
-    /// A code that [`Status`] has.
-    Status(Status),
-    /// The handler of a request returned an error.
-    RequestFailed,
-}
-
-impl Code {
-    /// All codes, from 0 downwards.
-    pub fn all() -> impl Iterator<Item = Code> {
-        Status::ALL.iter().copied().map(Code::Status).chain([Code::RequestFailed])
-    }
-
-    /// The code with this number.
-    pub fn from_code(code: i32) -> Option<Code> {
-        Code::all().find(|known| known.code() == code)
-    }
-
-    /// The number in the C header.
-    pub fn code(self) -> i32 {
-        match self {
-            Code::Status(status) => status.code(),
-            Code::RequestFailed => -30,
-        }
-    }
-
-    fn row(self) -> StatusRow {
-        match self {
-            Code::Status(status) => status.row(),
-            Code::RequestFailed => StatusRow {
-                name: c"GOSSIP_ERR_REQUEST_FAILED",
-                text: c"The handler of the request returned an error.",
-                can_retry: false,
-            },
-        }
-    }
-
-    /// See [`Status::c_name`].
-    pub fn c_name(self) -> &'static CStr {
-        self.row().name
-    }
-
-    /// See [`Status::name`].
-    pub fn name(self) -> &'static str {
-        self.c_name().to_str().unwrap_or("")
-    }
-
-    /// See [`Status::c_text`].
-    pub fn c_text(self) -> &'static CStr {
-        self.row().text
-    }
-
-    /// See [`Status::text`].
-    pub fn text(self) -> &'static str {
-        self.c_text().to_str().unwrap_or("")
-    }
-
-    /// See [`Status::can_retry`].
-    pub fn can_retry(self) -> bool {
-        self.row().can_retry
-    }
-}
-
 /// A failure: its kind, and a message that names the wrong value and the remedy.
 ///
 /// ```
@@ -223,7 +160,7 @@ impl Code {
 /// If an error of the system or of a decoder is the cause, `source` returns it.
 #[derive(Clone)]
 pub struct Error {
-    code: Code,
+    status: Status,
     message: String,
     source: Option<Arc<Source>>,
 }
@@ -240,17 +177,12 @@ impl Error {
     /// An error with a message of one or two sentences.
     #[doc(hidden)]
     pub fn new(status: Status, message: impl Into<String>) -> Error {
-        Error { code: Code::Status(status), message: message.into(), source: None }
-    }
-
-    /// The error of a request whose handler has failed.
-    pub(crate) fn request_failed(message: String) -> Error {
-        Error { code: Code::RequestFailed, message, source: None }
+        Error { status, message: message.into(), source: None }
     }
 
     /// The number that the C API returns for this error.
     pub(crate) fn code(&self) -> i32 {
-        self.code.code()
+        self.status.code()
     }
 
     /// The same error with its cause. The message must be complete without it, for the C ABI.
@@ -265,24 +197,17 @@ impl Error {
 
     /// Kind of the failure.
     pub fn kind(&self) -> ErrorKind {
-        match self.code {
-            Code::Status(status) => ErrorKind::of(status),
-            Code::RequestFailed => ErrorKind::RequestFailed,
-        }
+        ErrorKind::of(self.status)
     }
 
     /// Status that the C ABI returns for this error. [`Error::kind`] suits Rust programs better.
-    /// [`ErrorKind::RequestFailed`] has no status of its own, and gives `Failed`.
     pub fn status(&self) -> Status {
-        match self.code {
-            Code::Status(status) => status,
-            Code::RequestFailed => Status::Failed,
-        }
+        self.status
     }
 
     /// Whether the same call may succeed later, without a change by the caller.
     pub fn can_retry(&self) -> bool {
-        self.code.can_retry()
+        self.status.can_retry()
     }
 
     /// The message: one or two sentences.
@@ -306,17 +231,14 @@ impl fmt::Display for Error {
 
 impl fmt::Debug for Error {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self.code {
-            Code::Status(status) => write!(f, "{status:?}: {}", self.message),
-            code => write!(f, "{code:?}: {}", self.message),
-        }
+        write!(f, "{:?}: {}", self.status, self.message)
     }
 }
 
 /// Compares kind and message.
 impl PartialEq for Error {
     fn eq(&self, other: &Error) -> bool {
-        self.code == other.code && self.message == other.message
+        self.status == other.status && self.message == other.message
     }
 }
 

@@ -147,12 +147,14 @@ pub use runtime::api::{
 };
 pub use runtime::api::{Registration, Run, ScheduleOptions, ScheduledJob, Service, ServiceOptions};
 // The CLI and the dashboard report services, schedules and failed jobs with these.
-pub use runtime::api::{EntryView, Format, MemberView, kind};
 #[doc(hidden)]
 pub use {
     model::EndpointState, model::keys::SCHEDULE_RECORD_PREFIX, store::leaders::JobFailure,
     store::leaders::schedule::ScheduleStatus, store::services::ServiceEndpoint,
 };
+// The CLI refuses to guess among the clusters of a host.
+#[doc(hidden)]
+pub use runtime::api::cluster_names;
 // The CLI writes backups with these.
 #[doc(hidden)]
 pub use runtime::host::files::{rename_file, sync_file};

@@ -32,7 +32,7 @@ jobs:
       image: rust:1-trixie
       options: --privileged --init
     steps:
-      # With the history, from which the compatibility tests read the releases.
+      # With the history, from which the compatibility tests read the current release.
       - uses: actions/checkout@v5
         with: {fetch-depth: 0}
       - run: git config --global --add safe.directory "$PWD"

@@ -52,7 +52,7 @@ class Ours:
     name = "ours"
 
     def command(self, members: int, seed: str | None, state: Path | None) -> list[str]:
-        settings = ["cluster=bench", "bind=:4711", f"seeds={seed or 'lan+4710'}"]
+        settings = ["cluster=bench", "bind=:4711", "seal=off", f"seeds={seed or 'lan+4710'}"]
         settings += [f"state_file={state}"] if state else []
         return [str(BUILD / "discovery-member"), "\n".join(settings), str(members)]
 

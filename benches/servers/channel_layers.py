@@ -40,7 +40,7 @@ def deliver(sender: Member, readers: list[Member], count: int, size: int, gap_ms
 
 
 def measure(
-    system: str, workers: int, messages: int, mode: str = "plain"
+    system: str, workers: int, messages: int, mode: str = "pubsub"
 ) -> Iterator[tuple[str, Figures]]:
     with ExitStack() as stack:
         (sender, *others), pids = start(system, workers, mode, stack)

@@ -1,6 +1,7 @@
-"""A worker for channel_layers.py: channel_worker.py plain|ordered INDEX [REDIS_ADDRESS]
+"""A worker for channel_layers.py: channel_worker.py pubsub|ordered INDEX [REDIS_ADDRESS]
 
-It prints its channel name, and then answers each command with one line of times in nanoseconds.
+The first argument selects the Redis layer. The worker prints its channel name, and then answers
+each command with one line of times in nanoseconds.
 """
 
 from __future__ import annotations
@@ -13,18 +14,17 @@ from typing import Any
 
 
 def open_layer() -> Any:
-    is_ordered = sys.argv[1] == "ordered"
     if len(sys.argv) > 3:
         from channels_redis import core, pubsub  # type: ignore
 
         hosts = [{"address": f"redis://{sys.argv[3]}"}]
-        if is_ordered:
+        if sys.argv[1] == "ordered":
             # The default capacity would drop most of a burst.
             return core.RedisChannelLayer(hosts=hosts, capacity=100_000)
         return pubsub.RedisPubSubChannelLayer(hosts=hosts)
     from cluster_gossip.channels import GossipChannelLayer
 
-    return GossipChannelLayer(cluster="bench", ordered=is_ordered)
+    return GossipChannelLayer(cluster="bench")
 
 
 async def send(layer: Any, group: str, count: int, size: int, gap_ms: int) -> list[int]:

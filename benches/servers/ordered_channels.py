@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Compares the Django Channels layer's ordered sends with RedisChannelLayer. See README.md."""
+"""Compares the Django Channels layer with RedisChannelLayer. See README.md for the method."""
 
 from functools import partial
 
@@ -7,4 +7,4 @@ from backplanes import compare
 from channel_layers import measure
 
 if __name__ == "__main__":
-    compare("Django Channels with ordered sends", 24, partial(measure, mode="ordered"))
+    compare("Django Channels beside RedisChannelLayer", 24, partial(measure, mode="ordered"))

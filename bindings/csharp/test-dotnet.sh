@@ -76,6 +76,16 @@ has_only_package_dependencies() {
 }
 check "the hosting package does not need ASP.NET Core" has_only_package_dependencies
 
+pins_its_version() {
+    local nuspec
+    python3 -m zipfile -e "$work/source/$1".[0-9]*.nupkg "$work/pinned-$1" &&
+        nuspec=$(grep -o '<dependency id="ClusterGossip[^>]*' "$work/pinned-$1/$1.nuspec") &&
+        ! grep -v 'version="\[[^,]*\]"' <<<"$nuspec"
+}
+for project in "${projects[@]:1}"; do
+    check "$project needs exactly its own version" pins_its_version "$project"
+done
+
 installs_as_documented() {
     local commands
     commands=$(awk '/^```$/ && on { exit } on; /^```sh name=nuget/ { on = 1 }' \
@@ -142,29 +152,6 @@ check "an empty project builds" \
     dotnet build "$work/app" --output "$work/plain" "$sources" -clp:NoSummary
 check "an empty project runs" works "$root/tools/dotnet.sh" "$work/plain/app.dll"
 
-# old_names NAME XML: runs a program with the old names of types. XML refers to the binding.
-old_names() {
-    mkdir "$work/$1"
-    cat >"$work/$1/shop.csproj" <<XML
-<Project Sdk="Microsoft.NET.Sdk">
-  <PropertyGroup>
-    <OutputType>Exe</OutputType>
-    <TargetFramework>net10.0</TargetFramework>
-    <ClusterGossipOldNames>true</ClusterGossipOldNames>
-  </PropertyGroup>
-  <ItemGroup><Compile Include="$here/tests-old-names/Program.cs" /></ItemGroup>
-  $2
-</Project>
-XML
-    dotnet build "$work/$1" --output "$work/$1/out" "$sources" -clp:NoSummary &&
-        dotnet "$work/$1/out/shop.dll" | grep -x "till has 3 orders"
-}
-check "old names with the package" old_names old-package \
-    '<ItemGroup><PackageReference Include="ClusterGossip" Version="*" /></ItemGroup>'
-check "old names with a project reference" old_names old-project \
-    "<Import Project='$here/ClusterGossip/buildTransitive/ClusterGossip.props' />
-    <ItemGroup><ProjectReference Include='$here/ClusterGossip/ClusterGossip.csproj' /></ItemGroup>"
-
 documents_only_public() {
     local target docs
     for target in net8.0 netstandard2.0; do
@@ -197,11 +184,6 @@ copies() {
         grep -q '"Link": "runtimes/linux-.*/native/libcluster_gossip.so"'
 }
 check ".NET Framework gets the native libraries" copies
-has_aliases() {
-    dotnet msbuild "$work/framework/app.csproj" -p:ClusterGossipOldNames=true -getItem:Using |
-        grep -q '"Alias": "Kind"'
-}
-check ".NET Framework gets the old names" has_aliases
 
 if [[ $offline ]]; then
     skip "one trimmed file" "the runtime to be trimmed is a package of NuGet"

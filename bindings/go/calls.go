@@ -6,8 +6,6 @@ package clustergossip
 
 // No shim calls back into Go or keeps its arguments, so these can stay on the stack.
 
-// #cgo noescape shim_setting_find
-// #cgo nocallback shim_setting_find
 // #cgo noescape shim_config_new
 // #cgo nocallback shim_config_new
 // #cgo noescape shim_config_set
@@ -62,8 +60,6 @@ package clustergossip
 // #cgo nocallback shim_wait_for_members
 // #cgo noescape shim_wait_synced
 // #cgo nocallback shim_wait_synced
-// #cgo noescape shim_wait_explain
-// #cgo nocallback shim_wait_explain
 // #cgo noescape shim_describe
 // #cgo nocallback shim_describe
 // #cgo noescape shim_snapshot
@@ -112,8 +108,6 @@ package clustergossip
 // #cgo nocallback shim_set_double
 // #cgo noescape shim_delete
 // #cgo nocallback shim_delete
-// #cgo noescape shim_delete_with
-// #cgo nocallback shim_delete_with
 // #cgo noescape shim_delete_seq
 // #cgo nocallback shim_delete_seq
 // #cgo noescape shim_get
@@ -134,8 +128,6 @@ package clustergossip
 // #cgo nocallback shim_append_plain
 // #cgo noescape shim_journal_get
 // #cgo nocallback shim_journal_get
-// #cgo noescape shim_journal_delete
-// #cgo nocallback shim_journal_delete
 // #cgo noescape shim_journal_delete_seq
 // #cgo nocallback shim_journal_delete_seq
 // #cgo noescape shim_merge
@@ -150,8 +142,6 @@ package clustergossip
 // #cgo nocallback shim_wait_topology
 // #cgo noescape shim_roster
 // #cgo nocallback shim_roster
-// #cgo noescape shim_filter_check
-// #cgo nocallback shim_filter_check
 // #cgo noescape shim_subscribe_queue
 // #cgo nocallback shim_subscribe_queue
 // #cgo noescape shim_subscribe_queue_with
@@ -202,8 +192,6 @@ package clustergossip
 // #cgo nocallback shim_owners
 // #cgo noescape shim_owns
 // #cgo nocallback shim_owns
-// #cgo noescape shim_owners_check
-// #cgo nocallback shim_owners_check
 // #cgo noescape shim_owners_queue
 // #cgo nocallback shim_owners_queue
 // #cgo noescape shim_watch_leader
@@ -228,8 +216,6 @@ package clustergossip
 // #cgo nocallback shim_job_stop
 // #cgo noescape shim_stop_jobs
 // #cgo nocallback shim_stop_jobs
-// #cgo noescape shim_abandon_leases
-// #cgo nocallback shim_abandon_leases
 // #cgo noescape shim_watch_schedule
 // #cgo nocallback shim_watch_schedule
 // #cgo noescape shim_term_slot
@@ -326,13 +312,6 @@ type watchID uint64
 
 func (id watchID) c() C.gossip_watch {
 	return C.gossip_watch{id: C.uint64_t(id)}
-}
-
-// Finds a setting by its name, and writes its index for the functions below.
-func gossip_setting_find(name string) (int, error) {
-	var index C.size_t
-	result := C.shim_setting_find(chars(name), C.size_t(len(name)), &index)
-	return int(index), failure(&result)
 }
 
 // Makes a configuration with all settings at their defaults.
@@ -512,13 +491,6 @@ func gossip_wait_synced(node nodeID, timeoutMS int32) error {
 	return failure(&result)
 }
 
-// Explains why a wait has failed: what is missing, and what the seeds answer.
-func gossip_wait_explain(node nodeID, wait int32, alive int, waited time.Duration) error {
-	result := C.shim_wait_explain(node.c(), C.int32_t(wait), C.int64_t(alive),
-		wholeMilliseconds(waited))
-	return failure(&result)
-}
-
 // Describes the node in a page of text for people: id, addresses, seeds, members, dropped packets
 // by cause.
 func gossip_describe(node nodeID) ([]byte, error) {
@@ -678,13 +650,7 @@ func gossip_delete(node nodeID, key string) error {
 	return failure(&result)
 }
 
-// Like gossip_delete, with an errbuf that names the key.
-func gossip_delete_with(node nodeID, key string) error {
-	result := C.shim_delete_with(node.c(), chars(key), C.size_t(len(key)))
-	return failure(&result)
-}
-
-// Like gossip_delete_with.
+// Like gossip_delete.
 func gossip_delete_seq(node nodeID, key string) (uint64, error) {
 	var seq C.uint64_t
 	result := C.shim_delete_seq(node.c(), chars(key), C.size_t(len(key)), &seq)
@@ -764,12 +730,6 @@ func gossip_journal_get(node nodeID, member string, key string, after uint64,
 }
 
 // Deletes a journal of this node with all its entries.
-func gossip_journal_delete(node nodeID, key string) error {
-	result := C.shim_journal_delete(node.c(), chars(key), C.size_t(len(key)))
-	return failure(&result)
-}
-
-// Like gossip_journal_delete.
 func gossip_journal_delete_seq(node nodeID, key string) (uint64, error) {
 	var seq C.uint64_t
 	result := C.shim_journal_delete_seq(node.c(), chars(key), C.size_t(len(key)), &seq)
@@ -818,15 +778,6 @@ func gossip_roster(node nodeID) (uint64, entryList, error) {
 	result := C.shim_roster(node.c(), &version)
 	object, err := takeEntries(&result)
 	return uint64(version), object, err
-}
-
-// Checks the arguments that name events or entries, as in gossip_subscribe, without a node: errbuf
-// says which of them is wrong.
-func gossip_filter_check(kinds uint32, member *string, key *string, flags uint32) error {
-	result := C.shim_filter_check(C.uint32_t(kinds), optionalChars(member),
-		C.size_t(optionalLen(member)), optionalChars(key), C.size_t(optionalLen(key)),
-		C.uint32_t(flags))
-	return failure(&result)
 }
 
 // Subscribes a queue to events of a node.
@@ -1015,13 +966,6 @@ func gossip_owns(node nodeID, key []byte, count int, tag *string, flags uint32) 
 	return int(place), failure(&result)
 }
 
-// Fails as gossip_owners would with these arguments, and errbuf says why.
-func gossip_owners_check(node nodeID, count int, tag *string, flags uint32) error {
-	result := C.shim_owners_check(node.c(), C.int64_t(count), optionalChars(tag),
-		C.size_t(optionalLen(tag)), C.uint32_t(flags))
-	return failure(&result)
-}
-
 // Subscribes a queue, as gossip_owners_subscribe; each event carries `event_tag`.
 func gossip_owners_queue(node nodeID, tag *string, queue queueID, eventTag uint64) (subID, error) {
 	var out C.gossip_sub
@@ -1104,12 +1048,6 @@ func gossip_job_stop(job watchID) error {
 // Withdraws the endpoints of a node that is about to leave, stops its jobs, and waits for them.
 func gossip_stop_jobs(node nodeID, timeoutMS int32) error {
 	result := C.shim_stop_jobs(node.c(), C.int32_t(timeoutMS))
-	return failure(&result)
-}
-
-// Lets the leases of plain candidates run out when the node leaves, instead of releasing them.
-func gossip_abandon_leases(node nodeID) error {
-	result := C.shim_abandon_leases(node.c())
 	return failure(&result)
 }
 

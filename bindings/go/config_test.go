@@ -179,8 +179,10 @@ func TestValuesOfTheWrongType(t *testing.T) {
 			t.Errorf("%s=true: %v", name, err)
 		}
 	}
-	if _, err := Open(Config{"cluster": []any{"a", "b"}}); !errors.Is(err, ErrInvalidArgument) {
-		t.Errorf("a list as a text: %v", err)
+	for _, list := range []any{[]any{"a", "b"}, []string{"a"}, map[string]string{"a": "b"}} {
+		if _, err := Open(Config{"cluster": list}); !errors.Is(err, ErrInvalidArgument) {
+			t.Errorf("a %T as a text: %v", list, err)
+		}
 	}
 	if _, err := Open(Config{"leave_timeout": 0.5}); !errors.Is(err, ErrBadSetting) ||
 		!strings.Contains(err.Error(), "unit") {

@@ -10,7 +10,7 @@ import "C"
 // Size in bytes of an errbuf that holds every message with its NUL.
 const errbufSize = C.GOSSIP_ERRBUF
 
-// Version of this interface. While it stays the same, functions are added but never changed.
+// Version of this interface. While it stays the same, no function changes its signature.
 const ABIVersion = C.GOSSIP_ABI_VERSION
 
 // Flag of a setting: gossip_reconfigure can change it while the node is open.
@@ -18,9 +18,6 @@ const settingLive = C.GOSSIP_SETTING_LIVE
 
 // Flag of a setting: its value is never shown.
 const settingSecret = C.GOSSIP_SETTING_SECRET
-
-// The value of the setting `defaults` with which a binding's `join` opens its node.
-const joinDefaults = C.GOSSIP_JOIN_DEFAULTS
 
 // The time for which `join` waits until its node is synced.
 const joinTimeoutMS = C.GOSSIP_JOIN_TIMEOUT_MS
@@ -34,8 +31,8 @@ const formatJSON = C.GOSSIP_FORMAT_JSON
 // Format: the text format of Prometheus.
 const formatPrometheus = C.GOSSIP_FORMAT_PROMETHEUS
 
-// Value of `wait` in gossip_watch_node and gossip_wait_explain: at least `number` members are
-// alive, as in gossip_wait_for_members.
+// Value of `wait` in gossip_watch_node: at least `number` members are alive, as in
+// gossip_wait_for_members.
 const waitMembers = C.GOSSIP_WAIT_MEMBERS
 
 // Value of `wait`: the node is synced, as in gossip_wait_synced.
@@ -79,8 +76,8 @@ const waitSendRoom = C.GOSSIP_WAIT_SEND_ROOM
 // so it precedes later messages of any member. A receiver that is silent for 250 ms is skipped.
 const waitDelivered = C.GOSSIP_WAIT_DELIVERED
 
-// Value of `wait`: like GOSSIP_WAIT_DELIVERED, but only for the listeners of the topic `name`. With
-// defaults=2, it also skips a receiver that has held up sends for 250 ms, as on a slow link.
+// Value of `wait`: like GOSSIP_WAIT_DELIVERED, but only for the listeners of the topic `name`. It
+// also skips a receiver that has held up sends for 250 ms, as on a slow link.
 const waitOrdered = C.GOSSIP_WAIT_ORDERED
 
 // Value of `wait`: the messages sent before the watch began no longer depend on this node. It ends
@@ -105,8 +102,8 @@ const getShared = C.GOSSIP_GET_SHARED
 // returning a partial result.
 const getSynced = C.GOSSIP_GET_SYNCED
 
-// Flag of gossip_get with GOSSIP_GET_SHARED: if the node has defaults=2, a text that spells a
-// boolean or a number, such as "false", is returned as that value.
+// Flag of gossip_get with GOSSIP_GET_SHARED: a text that spells a boolean or a number, such as
+// "false", is returned as that value.
 const getParsed = C.GOSSIP_GET_PARSED
 
 // Flag of gossip_set_with and gossip_set_plain: write nothing if the entry already has this type
@@ -229,10 +226,10 @@ const jobOnce = C.GOSSIP_JOB_ONCE
 
 // Flag of a job: a failure of the work does not end it. The node logs the failure, releases the
 // lease, and campaigns again after a backoff of 1 s that doubles up to 30 s. It has no effect
-// together with GOSSIP_JOB_ONCE. With defaults=2, this is the default.
+// together with GOSSIP_JOB_ONCE. This is the default.
 const jobRetry = C.GOSSIP_JOB_RETRY
 
-// Flag of a job: a failure of the work ends it, even with defaults=2.
+// Flag of a job: a failure of the work ends it.
 const jobNoRetry = C.GOSSIP_JOB_NO_RETRY
 
 // Flag of gossip_service_register: you confirm the endpoint's health with gossip_service_report.

@@ -7,6 +7,7 @@
 //	node, err := clustergossip.Open(clustergossip.Config{
 //		"cluster": "shop",
 //		"seeds":   "10.0.0.1:4711",
+//		"secret":  secret,
 //	})
 //	if err != nil {
 //		return err

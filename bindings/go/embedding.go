@@ -13,9 +13,9 @@ import (
 // such a struct. Only their Format methods may call it.
 //
 // Go promotes Format to the embedding struct, whose own fields would then be missing. The method
-// must stay, because it is released and nothing else can redact Keys. fmt offers no access to the
-// outer value, so this reads it from fmt's printer. If a later Go version renames that field, only
-// the redacted settings are printed.
+// must stay, because nothing else can redact Keys. fmt offers no access to the outer value, so this
+// reads it from fmt's printer. If a later Go version renames that field, only the redacted settings
+// are printed.
 func formatEmbedder(f fmt.State, verb rune) bool {
 	// A struct whose own Format method calls ours has already chosen which fields to show.
 	caller, _, _, _ := runtime.Caller(2)

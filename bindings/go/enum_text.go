@@ -92,7 +92,7 @@ func parseMask[T enum](out *T, text string, names map[T]string) error {
 	return nil
 }
 
-// unmarshalEnum reads a JSON text, or a number, which released programs have stored.
+// unmarshalEnum reads a JSON text, or a number, which stored data may contain.
 func unmarshalEnum(out encoding.TextUnmarshaler, data []byte) error {
 	if string(data) == "null" {
 		return nil

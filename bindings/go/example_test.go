@@ -88,15 +88,18 @@ func ExampleNode_Set() {
 		panic(err)
 	}
 	defer node.Close()
-	fmt.Println(node.Set("greeting", cg.Text("hello")))
-	fmt.Println(node.Set("greeting", cg.Text("hello"), cg.IfChanged()))
-	fmt.Println(node.Set("session", cg.Bytes{1, 2, 3}, cg.TTL(time.Minute)))
+	first, err := node.Set("greeting", cg.Text("hello"))
+	fmt.Println(first > 0, err)
+	same, err := node.Set("greeting", cg.Text("hello"), cg.IfChanged())
+	fmt.Println(same == first, err)
+	later, err := node.Set("session", cg.Bytes{1, 2, 3}, cg.TTL(time.Minute))
+	fmt.Println(later > first, err)
 	_, err = node.Set("cluster:topology", cg.Int(1))
 	fmt.Println(errors.Is(err, cg.ErrReservedKey))
 	// Output:
-	// 1 <nil>
-	// 1 <nil>
-	// 2 <nil>
+	// true <nil>
+	// true <nil>
+	// true <nil>
 	// true
 }
 

@@ -9,13 +9,9 @@ import (
 	"runtime/debug"
 )
 
-// RecoverPanics wraps a handler for [Node.OnRequest], so that a panic fails only its request
-// instead of ending the process. The caller gets ErrRequestFailed with the panic's value, and the
-// stack trace is printed to standard error. Prefer [Join], whose nodes do this for all handlers.
-func RecoverPanics(handler func(Change) (Value, error)) func(Change) (Value, error) {
-	if handler == nil {
-		return nil // OnRequest reports the mistake.
-	}
+// recoverPanics wraps a handler for [Node.OnRequest], so that a panic fails only its request
+// instead of ending the process.
+func recoverPanics(handler func(Change) (Value, error)) func(Change) (Value, error) {
 	return func(request Change) (reply Value, err error) {
 		defer recoverAsError("a request handler", &err)
 		return handler(request)

@@ -8,11 +8,11 @@ import (
 	cg "github.com/cluster-gossip/cluster-gossip/bindings/go"
 )
 
-func TestRecoverPanicsFailsOnlyThePanickingRequest(t *testing.T) {
+func TestPanicOfHandlerFailsOnlyItsRequest(t *testing.T) {
 	a, b := pair(t)
 	ctx := patient(t)
 	divide := func(request cg.Change) (cg.Value, error) { return 12 / request.Value.(cg.Int), nil }
-	must(t, b.OnRequest(ctx, "t", cg.RecoverPanics(divide)))
+	must(t, b.OnRequest(ctx, "t", divide))
 	must(t, a.WaitSynced(ctx))
 	until(t, "b listens", func() bool { return listens(a, b) })
 
@@ -24,7 +24,7 @@ func TestRecoverPanicsFailsOnlyThePanickingRequest(t *testing.T) {
 	if err != nil || reply.Value != cg.Int(3) {
 		t.Errorf("the next reply is %v, %v", reply.Value, err)
 	}
-	fails(t, "a nil handler", b.OnRequest(ctx, "t", cg.RecoverPanics(nil)), cg.ErrInvalidArgument)
+	fails(t, "a nil handler", b.OnRequest(ctx, "t", nil), cg.ErrInvalidArgument)
 }
 
 func TestHasValueIsFalseOnlyForEmptyReplies(t *testing.T) {

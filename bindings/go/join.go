@@ -8,14 +8,13 @@ import (
 	"errors"
 	"os"
 	"slices"
-	"strconv"
 	"time"
 )
 
 // Join opens a node for a service, and waits until it is synced with the named cluster.
 //
-// The node has the setting defaults=2, then the CLUSTER_GOSSIP_* variables, then the overrides.
-// Its log goes to slog.Default(). Without seeds or a registry, it listens only on loopback.
+// The node reads the CLUSTER_GOSSIP_* variables, and then the overrides. Its log goes to
+// slog.Default(). Without seeds or a registry, it listens only on loopback.
 //
 // ctx is the lifetime of the service, so pass the context of signal.NotifyContext and not one with
 // a timeout. When it is done, the node withdraws its endpoints and starts no further job. It stays
@@ -28,8 +27,7 @@ func Join(ctx context.Context, cluster string, overrides ...Configuration) (*Nod
 		return nil, err
 	}
 	overrides = append(slices.Clip(overrides), Config{"cluster": cluster})
-	level := setting{"defaults", strconv.Itoa(joinDefaults)}
-	n, err := openWith(overrides, readEnv(os.Environ()), level.apply)
+	n, err := openWith(overrides, readEnv(os.Environ()))
 	if err != nil {
 		return nil, err
 	}
@@ -72,13 +70,6 @@ func (n *Node) withdraw() {
 func (n *Node) endServices() {
 	// A zero Node has no services.
 	if n.stopServing != nil {
-		(*n.stopServing)()
+		n.stopServing()
 	}
-}
-
-// hasLevel2 reports whether the setting defaults is at least 2.
-func (n *Node) hasLevel2() bool {
-	text, _ := n.Setting("defaults")
-	level, _ := strconv.Atoi(text)
-	return level >= 2
 }

@@ -42,7 +42,7 @@ func neverSynced(t *testing.T) cg.Config {
 	return cg.Config{"bind": "127.0.0.1:0", "seeds": silent.Addr().String()}
 }
 
-func TestJoinLayersLevelVariablesOverridesAndName(t *testing.T) {
+func TestJoinLayersVariablesOverridesAndName(t *testing.T) {
 	for _, name := range []string{"CLUSTER", "NAME", "ZONE"} {
 		t.Setenv("CLUSTER_GOSSIP_"+name, "variable")
 	}
@@ -50,17 +50,20 @@ func TestJoinLayersLevelVariablesOverridesAndName(t *testing.T) {
 	node, err := cg.Join(patient(t), name, anyPort, cg.Options{Zone: "override", Cluster: "other"})
 	must(t, err)
 	defer node.Close()
-	wanted := map[string]string{
-		"defaults": "2", "name": "variable", "zone": "override", "cluster": name}
+	wanted := map[string]string{"name": "variable", "zone": "override", "cluster": name}
 	for setting, want := range wanted {
 		if got, err := node.Setting(setting); got != want {
 			t.Errorf("%s is %q (%v), not %q", setting, got, err, want)
 		}
 	}
-	t.Setenv("CLUSTER_GOSSIP_DEFAULTS", "1")
-	if level, err := join(patient(t), t).Setting("defaults"); level != "1" {
-		t.Error("the variable does not override the level:", level, err)
-	}
+}
+
+func TestDefaultsSettingAcceptsOnly2(t *testing.T) {
+	node, err := cg.Open(cg.Options{Bind: "127.0.0.1:0", Defaults: 2})
+	must(t, err)
+	must(t, node.Close())
+	_, err = cg.Open(cg.Options{Bind: "127.0.0.1:0", Defaults: 1})
+	failsWith(t, err, cg.ErrBadSetting, "defaults")
 }
 
 func TestJoinEndsWithItsContext(t *testing.T) {
@@ -98,24 +101,23 @@ func TestJoinLogsToTheDefaultLoggerAfterItsContext(t *testing.T) {
 	}
 }
 
-func TestSharedValueParsesTextOnlyAtLevel2(t *testing.T) {
-	for level, want := range map[int]int{1: -1, 2: 42} {
-		node := open(t, cg.Config{"defaults": level})
-		must(t, node.WaitSynced(patient(t)))
-		_, err := node.Share("limit", cg.Text("42"))
-		must(t, err)
-		number, _ := cg.SharedValue(node, "limit", -1)
-		text, _ := cg.SharedValue(node, "limit", "")
-		truth, _ := cg.SharedValue(node, "limit", true)
-		if number != want || text != "42" || !truth {
-			t.Errorf("level %d reads %v, %q and %v", level, number, text, truth)
-		}
+func TestSharedValueParsesText(t *testing.T) {
+	node := open(t, nil)
+	must(t, node.WaitSynced(patient(t)))
+	_, err := node.Share("limit", cg.Text("42"))
+	must(t, err)
+	number, _ := cg.SharedValue(node, "limit", -1)
+	text, _ := cg.SharedValue(node, "limit", "")
+	truth, _ := cg.SharedValue(node, "limit", true)
+	if number != 42 || text != "42" || !truth {
+		t.Errorf("the values are %v, %q and %v", number, text, truth)
 	}
 }
 
-func TestLevel2ContainsPanicsOfHandlers(t *testing.T) {
+func TestPanicsOfHandlersAreContained(t *testing.T) {
 	ctx := patient(t)
-	node := join(ctx, t)
+	node := open(t, nil)
+	must(t, node.WaitSynced(ctx))
 	must(t, node.OnRequest(ctx, "t", func(cg.Change) (cg.Value, error) { panic("on purpose") }))
 	seen := make(chan cg.Change, 2)
 	handler := func(change cg.Change) { seen <- change; panic("on purpose") }
@@ -130,10 +132,10 @@ func TestLevel2ContainsPanicsOfHandlers(t *testing.T) {
 	}
 }
 
-func TestLevel2RetriesAPanickingJobUnlessThatIsOff(t *testing.T) {
+func TestPanickingJobIsRetriedUnlessThatIsOff(t *testing.T) {
 	ctx, cancel := context.WithCancel(patient(t))
 	defer cancel()
-	node, failure, runs := join(patient(t), t), errors.New("broken"), 0
+	node, failure, runs := open(t, nil), errors.New("broken"), 0
 	err := node.RunAsLeader(ctx, "retried", steadyJob, func(context.Context, *cg.Lead) error {
 		if runs++; runs == 1 {
 			panic("on purpose")
@@ -153,8 +155,8 @@ func TestLevel2RetriesAPanickingJobUnlessThatIsOff(t *testing.T) {
 	}
 }
 
-func TestLevel2LeavesWhenTheContextOfLeaveEnds(t *testing.T) {
-	nodes := synced(t, cg.Config{"defaults": 2, "leave_timeout": "10m"}, cg.Config{})
+func TestNodeLeavesWhenTheContextOfLeaveEnds(t *testing.T) {
+	nodes := synced(t, cg.Config{"leave_timeout": "10m"}, cg.Config{})
 	started, release := make(chan struct{}), make(chan struct{})
 	defer close(release)
 	must(t, nodes[0].OnRequest(patient(t), "t", func(cg.Change) (cg.Value, error) {

@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"math"
 	"runtime"
-	"sync"
 	"time"
 )
 
@@ -44,11 +43,7 @@ type Lead struct {
 	node *Node
 	id   watchID
 	term uint64
-	stop context.CancelCauseFunc
 }
-
-// leads has each *Lead whose work runs, so that a node can stop the work before it leaves.
-var leads sync.Map
 
 // Term grows from one leader to the next. Give it to your database, so that it can refuse the
 // writes of a former leader.
@@ -71,7 +66,8 @@ func (l *Lead) Left() time.Duration {
 //
 // The context of work is done when the term ends, when ctx is done, and before the node leaves or
 // is closed. context.Cause says why, for example [ErrTermEnded]. If work returns the error of its
-// context, the result wraps that cause too.
+// context, the result wraps that cause too. As for a leader job, [Node.Leave] waits for work, and
+// never releases the lease while work runs.
 //
 // The wait fails like [Node.WaitForMembers], and with ErrBadSetting if another candidate has other
 // options. ErrInvalidArgument stands for a wrong name or option, or a name under which this node
@@ -90,35 +86,42 @@ func (n *Node) Leading(ctx context.Context, name string, options LeaderOptions,
 		return n.withReason(err)
 	}
 	defer id.free()
-	term, err := n.awaitTerm(ctx, id, options.Timeout)
-	if err != nil {
-		return err
-	}
-	_, err = n.runTerm(ctx, leaderJob{id: id, work: work}, term)
+	_, _, err = n.runNextTerm(ctx, leaderJob{id: id, work: work, timeout: options.Timeout})
 	return err
 }
 
-// runTerm calls the work with a context that ends with the term. It also returns whether the error
-// only reports that cancellation.
-func (n *Node) runTerm(ctx context.Context, job leaderJob, term uint64) (canceled bool, err error) {
+// runNextTerm waits for a term, and calls the work with a context that ends with the term. It
+// returns the term, which is 0 if the wait has failed or the job is over, and whether the error
+// only reports the cancellation of the work.
+func (n *Node) runNextTerm(ctx context.Context, job leaderJob) (
+	term uint64, canceled bool, err error) {
+	if term, err = n.awaitTerm(ctx, job.id, job.timeout); term == 0 || err != nil {
+		return 0, false, err
+	}
 	ctx, stop := context.WithCancelCause(ctx)
 	// Runs before id.free, so that goroutines of the work are stopped before the node resigns.
 	defer stop(nil)
-	lead := &Lead{node: n, id: job.id, term: term, stop: stop}
-	if !job.isScheduled {
-		leads.Store(lead, nil)
-		defer leads.Delete(lead)
-		if n.leaving.Load() {
-			return true, n.withReason(newError(ErrLeft, ""))
-		}
+	stopAtShutdown := stop
+	if job.isScheduled {
+		stopAtShutdown = nil
+	}
+	exit, isLeaving := n.terms.enter(stopAtShutdown)
+	defer exit()
+	if isLeaving && !job.isScheduled {
+		return term, true, n.leftError()
 	}
 	go func() { stop(cmp.Or(n.await(ctx, waitTermEnd, term), ErrTermEnded)) }()
-	err = job.work(ctx, lead)
+	err = job.work(ctx, &Lead{node: n, id: job.id, term: term})
 	cause := context.Cause(ctx)
 	if cause != nil && errors.Is(err, ctx.Err()) && !errors.Is(err, cause) {
 		err = fmt.Errorf("%w: %w", err, cause)
 	}
-	return cause != nil && errors.Is(err, cause), err
+	return term, cause != nil && errors.Is(err, cause), err
+}
+
+// leftError is the cause with which a shutdown ends the work: ErrLeft, or ErrClosed during Close.
+func (n *Node) leftError() error {
+	return n.withReason(newError(ErrLeft, ""))
 }
 
 // nativeQuorum returns the quorum for the library, where 0 means no vote.
@@ -154,17 +157,6 @@ func (n *Node) awaitTerm(ctx context.Context, id watchID, timeout time.Duration)
 		err = contextError(ctx)
 	}
 	return term, err
-}
-
-// stopLeads ends the contexts of all work of [Node.Leading]. Leaving resigns at once, so the event
-// of the library would come only when another member may lead already.
-func (n *Node) stopLeads() {
-	n.leaving.Store(true)
-	for each := range leads.Range {
-		if lead := each.(*Lead); lead.node == n {
-			lead.stop(n.withReason(newError(ErrLeft, "")))
-		}
-	}
 }
 
 // Leader returns the present member with the highest term under a name, and whether there is one.

@@ -5,6 +5,7 @@ package clustergossip
 import (
 	"cmp"
 	"context"
+	"errors"
 	"runtime"
 	"time"
 )
@@ -20,13 +21,21 @@ type JobOptions struct {
 	Watchdog time.Duration
 	// Timeout limits each wait for an election, but not the work; 0 for no limit.
 	Timeout time.Duration
-	// Retry keeps the job running when its work fails or panics. The node logs the failure,
-	// releases the lease, and campaigns again after a backoff of 1 s that doubles up to 30 s.
-	// [Node.RunIfElected] ignores it. With the setting defaults=2, it is the default.
-	Retry bool
-	// NoRetry lets a failure end the job even with defaults=2. Retry takes precedence.
+	// NoRetry lets an error of the work end [Node.RunAsLeader], and a panic end the process. By
+	// default the node logs the failure, releases the lease, and campaigns again after a backoff of
+	// 1 s that doubles up to 30 s. [Node.RunIfElected] never retries.
 	NoRetry bool
+	// Retry states the default, and takes precedence over NoRetry.
+	Retry bool
 }
+
+func (o JobOptions) retries() bool {
+	return o.Retry || !o.NoRetry
+}
+
+// stopSliceMS is the time between checks whether only blocked work remains, in milliseconds. It
+// bounds the delay of a Close that a job calls.
+const stopSliceMS = 20
 
 // leaderJob is a campaign, and the work that it runs in each term.
 type leaderJob struct {
@@ -46,8 +55,8 @@ type leaderJob struct {
 // lifted.
 //
 // RunAsLeader returns nil when the node leaves or is closed, and an error that wraps that of ctx
-// when ctx is done. An error of work is logged. It also ends the call, unless the job is retried
-// (see [JobOptions]) or the term was already lost. The other errors are those of [Node.Leading].
+// when ctx is done. An error of work is logged, and the job is retried; see [JobOptions]. The other
+// errors are those of [Node.Leading].
 func (n *Node) RunAsLeader(ctx context.Context, name string, options JobOptions,
 	work func(ctx context.Context, lead *Lead) error) error {
 	defer runtime.KeepAlive(n)
@@ -56,7 +65,7 @@ func (n *Node) RunAsLeader(ctx context.Context, name string, options JobOptions,
 		return err
 	}
 	defer id.free()
-	if options.Retry || n.hasLevel2() && !options.NoRetry {
+	if options.retries() {
 		work = recovering(work)
 	}
 	return n.runJob(ctx, leaderJob{id: id, work: work, timeout: options.Timeout})
@@ -65,12 +74,12 @@ func (n *Node) RunAsLeader(ctx context.Context, name string, options JobOptions,
 // runJob runs the work in each term, until the job is over or a failure ends it.
 func (n *Node) runJob(ctx context.Context, job leaderJob) error {
 	for {
-		term, err := n.awaitTerm(ctx, job.id, job.timeout)
-		if term == 0 || err != nil {
+		term, canceled, err := n.runNextTerm(ctx, job)
+		if term == 0 {
 			return err
 		}
 		// A scheduled run counts as a success unless its failure is reported.
-		if canceled, err := n.runTerm(ctx, job, term); err != nil && (job.isScheduled || !canceled) {
+		if err != nil && (job.isScheduled || !canceled) {
 			goesOn, _ := gossip_term_failed(job.id, term, []byte(failureText(err)))
 			if goesOn == 0 && !job.isScheduled {
 				return err
@@ -93,11 +102,11 @@ func (n *Node) RunIfElected(ctx context.Context, name string, options JobOptions
 		return false, err
 	}
 	defer id.free()
-	term, err := n.awaitTerm(ctx, id, options.Timeout)
-	if term == 0 || err != nil {
+	job := leaderJob{id: id, work: work, timeout: options.Timeout}
+	term, canceled, err := n.runNextTerm(ctx, job)
+	if term == 0 {
 		return false, err
 	}
-	canceled, err := n.runTerm(ctx, leaderJob{id: id, work: work}, term)
 	if err != nil && !canceled {
 		_, _ = gossip_term_failed(id, term, []byte(err.Error()))
 	}
@@ -126,9 +135,7 @@ func (n *Node) watchJob(ctx context.Context, name string, options JobOptions, fl
 	if err := cmp.Or(election.check(), contextError(ctx)); err != nil {
 		return 0, err
 	}
-	if options.Retry {
-		flags |= jobRetry
-	} else if options.NoRetry {
+	if !options.retries() {
 		flags |= jobNoRetry
 	}
 	id, err := gossip_watch_job(n.id, name, election.nativeQuorum(),
@@ -144,10 +151,15 @@ func (n *Node) stopWork(ctx context.Context) {
 		n.endServices()
 		return
 	}
-	stopped := make(chan error, 1)
+	stopped := make(chan struct{})
 	go func() {
+		defer close(stopped)
 		n.withdraw()
-		stopped <- gossip_stop_jobs(n.id, -1)
+		for ctx.Err() == nil && !n.terms.isAllBlocked() {
+			if !errors.Is(gossip_stop_jobs(n.id, stopSliceMS), ErrTimeout) {
+				return
+			}
+		}
 	}()
 	select {
 	case <-stopped:

@@ -22,7 +22,9 @@ func TestJobLeadsAloneWithTheAutomaticQuorum(t *testing.T) {
 
 func TestJobCampaignsAgainUntilItFailsAsTheLeader(t *testing.T) {
 	node, failure, runs := open(t, nil), errors.New("broken"), 0
-	err := node.RunAsLeader(patient(t), "cron", steadyJob, func(context.Context, *cg.Lead) error {
+	options := steadyJob
+	options.NoRetry = true
+	err := node.RunAsLeader(patient(t), "cron", options, func(context.Context, *cg.Lead) error {
 		if runs++; runs < 3 {
 			return nil
 		}
@@ -38,7 +40,7 @@ func TestRetriedJobSurvivesAPanic(t *testing.T) {
 	ctx, cancel := context.WithCancel(patient(t))
 	defer cancel()
 	options := steadyJob
-	options.Retry = true
+	options.Retry, options.NoRetry = true, true
 	runs := 0
 	err := open(t, nil).RunAsLeader(ctx, "cron", options, func(context.Context, *cg.Lead) error {
 		if runs++; runs == 1 {
@@ -96,13 +98,83 @@ func TestJobIsSkippedBesideALeader(t *testing.T) {
 	failsWith(t, err, cg.ErrInvalidArgument, "-1 ms")
 }
 
-func TestLeadingLeaseRunsOutAtACloseDuringTheWork(t *testing.T) {
+type work = func(context.Context, *cg.Lead) error
+
+// eachShutdown runs a test for each way to lead for one term, and each way to leave.
+func eachShutdown(t *testing.T,
+	test func(t *testing.T, lead func(*cg.Node, work) error, end func(*cg.Node) error)) {
+	ctx := patient(t)
+	leads := map[string]func(*cg.Node, work) error{
+		"Leading": func(node *cg.Node, w work) error { return node.Leading(ctx, "cron", steady, w) },
+		"RunIfElected": func(node *cg.Node, w work) error {
+			_, err := node.RunIfElected(ctx, "cron", steadyJob, w)
+			return err
+		},
+	}
+	ends := map[string]func(*cg.Node) error{
+		"Leave": func(node *cg.Node) error { return node.Leave(ctx) },
+		"Close": (*cg.Node).Close,
+	}
+	for leadName, lead := range leads {
+		for endName, end := range ends {
+			t.Run(leadName+"/"+endName, func(t *testing.T) { test(t, lead, end) })
+		}
+	}
+}
+
+// A shutdown that waits for work in vain takes 25 s.
+const prompt = 15 * time.Second
+
+func TestShutdownOnAnotherGoroutineWaitsForTheWork(t *testing.T) {
+	eachShutdown(t, func(t *testing.T, lead func(*cg.Node, work) error, end func(*cg.Node) error) {
+		nodes := synced(t, cg.Config{"id": "first"}, cg.Config{})
+		var successor chan term
+		ended := make(chan error, 1)
+		must(t, lead(nodes[0], func(ctx context.Context, _ *cg.Lead) error {
+			untilLeader(t, nodes[1], "first")
+			successor, _ = stand(patient(t), nodes[1], steady)
+			go func() { ended <- end(nodes[0]) }()
+			<-ctx.Done()
+			time.Sleep(300 * time.Millisecond)
+			if len(successor) > 0 || len(ended) > 0 {
+				t.Error("the node has left while the work was running")
+			}
+			return nil
+		}))
+		must(t, next(t, "the shutdown", ended))
+		next(t, "the successor", successor)
+	})
+}
+
+func TestShutdownInsideTheWorkWaitsOnlyForOtherWork(t *testing.T) {
+	eachShutdown(t, func(t *testing.T, lead func(*cg.Node, work) error, end func(*cg.Node) error) {
+		node, started, stopped := open(t, nil), make(chan struct{}), make(chan error, 1)
+		go node.RunAsLeader(patient(t), "other", steadyJob,
+			func(ctx context.Context, _ *cg.Lead) error {
+				close(started)
+				<-ctx.Done()
+				time.Sleep(300 * time.Millisecond)
+				stopped <- node.Err()
+				return nil
+			})
+		<-started
+		start := time.Now()
+		must(t, lead(node, func(context.Context, *cg.Lead) error { return end(node) }))
+		if took := time.Since(start); took > prompt || len(stopped) == 0 {
+			t.Fatalf("the shutdown took %v, and %d other jobs have stopped", took, len(stopped))
+		}
+		must(t, <-stopped)
+	})
+}
+
+func TestLeadingLeaseRunsOutIfTheWorkOutlastsAClose(t *testing.T) {
 	type start struct {
 		node      *cg.Node
 		at, until time.Time
 	}
 	ctx, starts := patient(t), make(chan start, 3)
-	for _, node := range synced(t, cg.Config{}, cg.Config{}, cg.Config{}) {
+	impatient := func() cg.Config { return cg.Config{"leave_timeout": "200ms"} }
+	for _, node := range synced(t, impatient(), impatient(), impatient()) {
 		go node.Leading(ctx, "cron", cg.LeaderOptions{Quorum: 2, Lease: time.Second},
 			func(_ context.Context, lead *cg.Lead) error {
 				now := time.Now()

@@ -75,8 +75,8 @@ func (n *Node) Listen(topic string, options ListenOptions) (*Subscription, error
 // fails the request. The goroutine ends with the context or the node. When the context ends, the
 // waiting requests are refused, so that their callers can retry.
 //
-// With the setting defaults=2, a panic in the handler fails only its request. Otherwise it ends the
-// process, unless you wrap the handler in [RecoverPanics].
+// A panic in the handler fails only its request. The caller gets ErrRequestFailed with the panic's
+// value, and the stack trace is printed to standard error.
 func (n *Node) OnRequest(ctx context.Context, topic string,
 	handler func(Change) (Value, error)) error {
 	if ctx == nil || handler == nil {
@@ -86,9 +86,7 @@ func (n *Node) OnRequest(ctx context.Context, topic string,
 	if err != nil {
 		return err
 	}
-	if n.hasLevel2() {
-		handler = RecoverPanics(handler)
-	}
+	handler = recoverPanics(handler)
 	go func() {
 		defer requests.Close()
 		// Does not wait for a running handler.

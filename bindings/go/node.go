@@ -23,14 +23,13 @@ type Node struct {
 	member  string
 	once    sync.Once
 	closing atomic.Bool
-	leaving atomic.Bool
+	terms   terms
 	loops   *loops
 	queues  *requestQueues
 	cleanup runtime.Cleanup
 	// Done once the node withdraws its endpoints.
-	serving context.Context
-	// A pointer, because a function would make Node incomparable.
-	stopServing *context.CancelFunc
+	serving     context.Context
+	stopServing context.CancelFunc
 }
 
 // ---- this node

@@ -10,7 +10,7 @@ import (
 
 // Open opens a node with the settings of a [Config] or [Options]. It binds the sockets and starts
 // to join the cluster, without waiting for a peer. Use [Node.WaitSynced] or [Node.WaitForMembers]
-// to wait. Prefer [Join], which also selects better defaults.
+// to wait. Prefer [Join], which also waits, reads the environment and forwards the log.
 //
 // It fails with ErrUnknownSetting or ErrBadSetting (the message names the problem), ErrBind,
 // ErrAdvertise or ErrNoResources.
@@ -24,7 +24,6 @@ func Open(config Configuration) (*Node, error) {
 //	node, err := clustergossip.OpenFile("gossip.conf", clustergossip.Options{Name: "till-7"})
 //
 // An error names the file and the line. If there is no such file, it matches fs.ErrNotExist.
-// Set defaults=2 for the defaults of [Join].
 func OpenFile(path string, overrides ...Configuration) (*Node, error) {
 	return openWith(overrides, nil, readFile(path))
 }
@@ -132,8 +131,7 @@ func adopt(id nodeID) (*Node, error) {
 		return nil, err
 	}
 	n.member = self.ID
-	serving, stopServing := context.WithCancel(context.Background())
-	n.serving, n.stopServing = serving, &stopServing
+	n.serving, n.stopServing = context.WithCancel(context.Background())
 	n.cleanup = runtime.AddCleanup(n, nodeID.abandon, n.id)
 	runtime.AddCleanup(n, (*requestQueues).close, n.queues)
 	return n, nil

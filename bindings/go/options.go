@@ -19,7 +19,7 @@ type Options struct {
 	// Metadata that all members can see. Default: none. Allowed: 600 bytes in all.
 	Tags map[string]string `gossip:"tags"`
 	// Local address to listen on for UDP and TCP, such as :4711, 10.0.0.7:4711 or db1:4711.
-	// Default: none. Allowed: IP, name, interface or subnet, and ports.
+	// Default: 127.0.0.1:4711-4774. Allowed: IP, name, interface or subnet, and ports.
 	Bind string `gossip:"bind"`
 	// Address that other members use to reach this node. Default: none. Allowed: IP, name,
 	// interface or subnet, and a port.
@@ -207,15 +207,16 @@ type Options struct {
 	// 0ms..24h.
 	RegistryTtl time.Duration `gossip:"registry_ttl"`
 	// How long messages are still queued for a listener that was declared dead without evidence
-	// that its process has exited. Default: 0ms. Allowed: 0ms..24h.
-	MessageGrace time.Duration `gossip:"message_grace"`
+	// that its process has exited. Default: 90s. Allowed: 0ms..24h.
+	MessageGrace *time.Duration `gossip:"message_grace"`
 	// Random string that all members share, which turns on encryption. Default: none. Allowed: at
 	// least 32 characters.
 	Secret string `gossip:"secret"`
 	// Makes sends and requests fail with GOSSIP_ERR_NOT_READY while this node knows no member
 	// without this setting. Default: false.
 	RequirePeer bool `gossip:"require_peer"`
-	// Level of the default behavior. Default: 1. Allowed: 1..2.
+	// Selects the defaults, of which there is only one set, so no program needs it. Default: 2.
+	// Allowed: 2..2.
 	Defaults int `gossip:"defaults"`
 	// File that holds the secret, such as a Docker or Kubernetes secret, as an alternative to
 	// secret. Default: none. Allowed: path of a file.

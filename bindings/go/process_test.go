@@ -23,11 +23,20 @@ const programVariable = "CLUSTERGOSSIP_TEST_PROGRAM"
 var background = context.Background()
 
 var programs = map[string]func(busy *cg.Node){
-	"returns":            func(*cg.Node) {},
-	"exits":              func(*cg.Node) { os.Exit(0) },
-	"exits elsewhere":    func(*cg.Node) { go os.Exit(0); select {} },
-	"panics":             func(*cg.Node) { panic("of the program's own") },
-	"panics in a reader": panicsInReader,
+	"returns":             func(*cg.Node) {},
+	"exits":               func(*cg.Node) { os.Exit(0) },
+	"exits elsewhere":     func(*cg.Node) { go os.Exit(0); select {} },
+	"exits as the leader": exitsAsTheLeader,
+	"panics":              func(*cg.Node) { panic("of the program's own") },
+	"panics in a reader":  panicsInReader,
+}
+
+func exitsAsTheLeader(node *cg.Node) {
+	exit := func(context.Context, *cg.Lead) error {
+		os.Exit(0)
+		return nil
+	}
+	fmt.Println(node.Leading(background, node.ID(), steady, exit))
 }
 
 func panicsInReader(node *cg.Node) {
@@ -157,7 +166,7 @@ func TestReadme(t *testing.T) {
 	must(t, err)
 	const path = "github.com/cluster-gossip/cluster-gossip/bindings/go"
 	folder := t.TempDir()
-	module := fmt.Sprintf("module readme\n\ngo 1.24\n\nrequire %s v0.4.0\n\nreplace %s => %s\n",
+	module := fmt.Sprintf("module readme\n\ngo 1.24\n\nrequire %s v0.5.0\n\nreplace %s => %s\n",
 		path, path, binding)
 	must(t, os.WriteFile(filepath.Join(folder, "go.mod"), []byte(module), 0o600))
 	// The service is not run, because it listens on a fixed port.

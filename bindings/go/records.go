@@ -16,8 +16,8 @@ type Entry struct {
 	// Raw is the value as members send it: for a Text, Bool, Int or Float its protobuf encoding. It
 	// shares memory with a Value of type Bytes, JSON or Message.
 	Raw []byte
-	// Seq is the sequence number. It starts at 1 in each life of the owner. For an entry of a
-	// journal it is the position.
+	// Seq is the sequence number. It restarts in each life of the owner, and also counts the
+	// library's own entries. For an entry of a journal it is the position.
 	Seq        uint64
 	Generation uint64
 	// Age is the time between the arrival of the entry at this node (or its set) and the read, in

@@ -67,8 +67,8 @@ type ScheduledJob struct {
 //
 // Each slot runs at least once. A run that returns an error or panics is logged and retried, and
 // missed slots become one run. The context of work is done if the node loses its lease or the
-// [Timeout] passes. A shutdown does not cancel it: [Node.Close] waits for the run, for up to 25 s
-// with defaults=2.
+// [Timeout] passes. A shutdown does not cancel it: [Node.Close] waits for the run, for up to 25 s,
+// or for leave_timeout if that is set.
 //
 // It fails with ErrInvalidArgument, which names the wrong field of the expression or the time zone,
 // and like [Node.RunAsLeader] for the election of the same name.

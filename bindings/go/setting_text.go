@@ -30,12 +30,8 @@ func settingText(value any, row Setting) (string, error) {
 		}
 		return text, nil
 	}
-	switch value.(type) {
-	case []string, map[string]string: // Released programs may give these to any setting.
-	default:
-		if row.Type != "" && row.Type != "list" {
-			return "", fmt.Errorf("the value is a %T, but must be of type %s", value, row.Type)
-		}
+	if row.Type != "" && row.Type != "list" {
+		return "", fmt.Errorf("the value is a %T, but must be of type %s", value, row.Type)
 	}
 	switch kind := v.Kind(); {
 	case kind == reflect.Map:

@@ -70,7 +70,7 @@ func (n *Node) getShared(key string, flags uint32) (Entry, bool, error) {
 //
 // It returns the fallback if there is no value, if the value does not fit the type, or if the node
 // is not synced yet. For an invalid key or a closed node, it returns the fallback and an error.
-// With the setting defaults=2, a text that spells a boolean or a number fits that type.
+// A text that spells a boolean or a number fits that type.
 func SharedValue[T Plain](n *Node, key string, fallback T) (T, error) {
 	entry, found, err := n.GetShared(key)
 	if found {

@@ -5,19 +5,6 @@
 
 #include "shim_base.h"
 
-static inline shim_result shim_setting_find(const char *name, size_t name_len, size_t *index)
-{
-    shim_result result = {0};
-    shim_text name_copy;
-    shim_text_init(&name_copy, name, name_len, "the name", &result);
-    if (result.status == GOSSIP_OK) {
-        result.status = gossip_setting_find(name_copy.text, index, NULL, 0);
-        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
-    }
-    shim_text_free(&name_copy);
-    return result;
-}
-
 static inline shim_result shim_config_new(gossip_config *out)
 {
     shim_result result = {0};
@@ -353,18 +340,6 @@ static inline shim_result shim_wait_synced(gossip_node node, int32_t timeout_ms)
     return result;
 }
 
-static inline shim_result shim_wait_explain(gossip_node node, int32_t wait, int64_t alive,
-    int64_t waited_ms)
-{
-    shim_result result = {0};
-    shim_check(alive, alive >= 0, "the alive", &result);
-    if (result.status == GOSSIP_OK) {
-        result.status = gossip_wait_explain(node, wait, (size_t)alive, (int64_t)waited_ms, NULL, 0);
-        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
-    }
-    return result;
-}
-
 static inline shim_result shim_describe(gossip_node node)
 {
     shim_result result = {0};
@@ -672,16 +647,6 @@ static inline shim_result shim_delete(gossip_node node, const char *key, size_t 
     return result;
 }
 
-static inline shim_result shim_delete_with(gossip_node node, const char *key, size_t key_len)
-{
-    shim_result result = {0};
-    if (result.status == GOSSIP_OK) {
-        result.status = gossip_delete_with(node, key, key_len, NULL, 0);
-        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
-    }
-    return result;
-}
-
 static inline shim_result shim_delete_seq(gossip_node node, const char *key, size_t key_len,
     uint64_t *seq)
 {
@@ -819,16 +784,6 @@ static inline shim_result shim_journal_get(gossip_node node, const char *member,
     return result;
 }
 
-static inline shim_result shim_journal_delete(gossip_node node, const char *key, size_t key_len)
-{
-    shim_result result = {0};
-    if (result.status == GOSSIP_OK) {
-        result.status = gossip_journal_delete(node, key, key_len, NULL, 0);
-        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
-    }
-    return result;
-}
-
 static inline shim_result shim_journal_delete_seq(gossip_node node, const char *key,
     size_t key_len, uint64_t *seq)
 {
@@ -911,20 +866,6 @@ static inline shim_result shim_roster(gossip_node node, uint64_t *version)
     }
     result.object = object;
     if (object) result.data = gossip_entries_packed(object, &result.len);
-    return result;
-}
-
-static inline shim_result shim_filter_check(uint32_t kinds, const char *member, size_t member_len,
-    const char *key, size_t key_len, uint32_t flags)
-{
-    shim_result result = {0};
-    shim_text member_copy;
-    shim_text_init(&member_copy, member, member_len, "the member's id", &result);
-    if (result.status == GOSSIP_OK) {
-        result.status = gossip_filter_check(kinds, member_copy.text, key, key_len, flags, NULL, 0);
-        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
-    }
-    shim_text_free(&member_copy);
     return result;
 }
 
@@ -1244,21 +1185,6 @@ static inline shim_result shim_owns(gossip_node node, const char *key, size_t ke
     return result;
 }
 
-static inline shim_result shim_owners_check(gossip_node node, int64_t count, const char *tag,
-    size_t tag_len, uint32_t flags)
-{
-    shim_result result = {0};
-    shim_check(count, count >= 0, "the owner count", &result);
-    shim_text tag_copy;
-    shim_text_init(&tag_copy, tag, tag_len, "the tag", &result);
-    if (result.status == GOSSIP_OK) {
-        result.status = gossip_owners_check(node, (size_t)count, tag_copy.text, flags, NULL, 0);
-        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
-    }
-    shim_text_free(&tag_copy);
-    return result;
-}
-
 static inline shim_result shim_owners_queue(gossip_node node, const char *tag, size_t tag_len,
     gossip_queue queue, uint64_t event_tag, gossip_sub *out)
 {
@@ -1394,16 +1320,6 @@ static inline shim_result shim_stop_jobs(gossip_node node, int32_t timeout_ms)
     shim_result result = {0};
     if (result.status == GOSSIP_OK) {
         result.status = gossip_stop_jobs(node, timeout_ms);
-        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
-    }
-    return result;
-}
-
-static inline shim_result shim_abandon_leases(gossip_node node)
-{
-    shim_result result = {0};
-    if (result.status == GOSSIP_OK) {
-        result.status = gossip_abandon_leases(node);
         if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
     }
     return result;

@@ -267,7 +267,7 @@ func TestMembers(t *testing.T) {
 
 func TestDocuments(t *testing.T) {
 	writer, reader := pair(t)
-	set(t, writer, "key", cg.Text("value"))
+	seq := set(t, writer, "key", cg.Text("value"))
 	until(t, "it is there", func() bool {
 		_, found, err := reader.GetFrom("writer", "key")
 		must(t, err)
@@ -286,7 +286,7 @@ func TestDocuments(t *testing.T) {
 		}
 	}
 	must(t, json.Unmarshal(snapshot, &state))
-	if state.Members["writer"]["key"].SequenceNumber != 1 {
+	if state.Members["writer"]["key"].SequenceNumber != seq {
 		t.Errorf("snapshot: %s", snapshot)
 	}
 	packed, err := reader.Snapshot()
@@ -296,7 +296,7 @@ func TestDocuments(t *testing.T) {
 	until(t, "the writer is known to have what the reader has", func() bool {
 		offsets, err := writer.Offsets()
 		must(t, err)
-		return offsets["reader"]["writer"] == 1
+		return offsets["reader"]["writer"] >= seq
 	})
 	metrics, err := reader.Metrics()
 	if err != nil || metrics["datagram_bytes_received"] <= 0 {

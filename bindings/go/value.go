@@ -76,8 +76,8 @@ func (j JSON) MarshalJSON() ([]byte, error) {
 }
 
 // UnmarshalJSON keeps a copy of the data. A string that holds an object or array in base64 is
-// decoded, because an earlier release marshalled values that way. [JSON.MarshalJSON] marks strings
-// that only look like that format.
+// decoded, because stored data may have that format. [JSON.MarshalJSON] marks strings that
+// only look like that format.
 func (j *JSON) UnmarshalJSON(data []byte) error {
 	switch text, decoded := base64Document(data); {
 	case decoded == nil:

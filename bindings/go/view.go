@@ -11,8 +11,8 @@ import (
 )
 
 // ViewHandlers are the functions that a [View] calls. Each may be nil. They run one at a time on a
-// goroutine of the view, and may call anything. A panic ends the process, unless the node has the
-// setting defaults=2.
+// goroutine of the view, and may call anything. A panic is printed to standard error, and the
+// view goes on.
 type ViewHandlers struct {
 	// Added gets each entry that exists, then each that comes or whose owner returns.
 	Added func(Change)
@@ -94,11 +94,8 @@ func (v *View[K]) start(n *Node, filter Filter, handlers ViewHandlers) (*View[K]
 	byStep := map[ViewChange]func(Change){
 		ViewAdded: handlers.Added, ViewChanged: handlers.Changed, ViewRemoved: handlers.Removed,
 	}
-	recovers := n.hasLevel2()
 	call := func(handler func(Change), change Change) {
-		if recovers {
-			defer recoverAsError("a view handler", new(error))
-		}
+		defer recoverAsError("a view handler", new(error))
 		handler(change)
 	}
 	go func() {

@@ -40,15 +40,16 @@ func (n *Node) WaitAnnounced(ctx context.Context) error {
 // It fails with ErrTimeout if too few members acknowledge within the setting leave_timeout, or with
 // an error that wraps the context's if the context ends first. The node leaves in both cases.
 //
-// Endpoints are withdrawn first, and the work of [Node.RunAsLeader] is canceled. That work and
-// scheduled runs get up to leave_timeout to return, or 25 s with defaults=2.
+// Endpoints are withdrawn first, and the work of [Node.RunAsLeader] and [Node.Leading] is canceled.
+// That work and scheduled runs get 25 s to return, or leave_timeout if that is set.
 //
 // Loops over listeners, the handlers of [Node.OnRequest] and this node's open requests then get
 // leave_timeout to finish, and can use the whole API meanwhile. A warning counts the messages that
-// remain. The node does not wait for a loop or handler on the calling goroutine.
+// remain. The node does not wait for work, a loop or a handler on the calling goroutine.
 func (n *Node) Leave(ctx context.Context) error {
 	defer n.loops.blockOwn()()
-	n.stopLeads()
+	defer n.terms.blockOwn()()
+	n.terms.stop(n.leftError())
 	n.stopWork(ctx)
 	if err := gossip_leave_nowait(n.id); err != nil {
 		return err
@@ -177,13 +178,12 @@ func (n *Node) Kill() error {
 func (n *Node) end(leave bool) (err error) {
 	// Also for a second call, which waits for the first one.
 	defer n.loops.blockOwn()()
+	defer n.terms.blockOwn()()
 	n.once.Do(func() {
 		n.cleanup.Stop()
 		n.closing.Store(true)
-		n.stopLeads()
+		n.terms.stop(n.leftError())
 		if leave {
-			// The work of Leading may not have returned yet.
-			_ = gossip_abandon_leases(n.id)
 			// Ignore the error: the node must also be closed if nobody has acknowledged, or if it
 			// had left, was banned or has failed.
 			_ = n.Leave(context.Background())

@@ -155,7 +155,7 @@ func TestAllLosesNothingAndSaysWhyItEnds(t *testing.T) {
 		!errors.Is(err, context.Canceled) || !errors.Is(err, fs.ErrExist) {
 		t.Errorf("until the context ends: %q, %v", keys, err)
 	}
-	// The error also matches ErrLeft, for which released programs test.
+	// The error also matches ErrLeft, because a node leaves before it closes.
 	if keys, err := read(patient(t), func() { node.Close() }); keys != "23" ||
 		!errors.Is(err, cg.ErrClosed) || !errors.Is(err, cg.ErrLeft) {
 		t.Errorf("until the node is closed: %q, %v", keys, err)

@@ -21,8 +21,9 @@ pub struct Options {
 /// How to reach the cluster.
 #[derive(Args, Clone, Debug)]
 pub struct Access {
-    /// Address of a member, or any other seed such as dnssrv+NAME. Can be repeated.
-    #[arg(short, long, visible_alias = "seeds", value_name = "HOST:PORT", global = true)]
+    /// Host or address of a member, or any other seed such as dnssrv+NAME. Can be repeated. A host
+    /// without a port means the ports 4711 to 4774. The default is this machine.
+    #[arg(short, long, visible_alias = "seeds", value_name = "HOST[:PORT]", global = true)]
     pub address: Vec<String>,
     /// DNS name, dnssrv+NAME or file+PATH that lists all running members. It is also a seed.
     #[arg(long, value_name = "NAME", global = true)]

@@ -4,6 +4,8 @@
 mod agent;
 #[path = "command/backup.rs"]
 mod backup;
+#[path = "command/defaults.rs"]
+mod defaults;
 #[path = "command/encryption.rs"]
 mod encryption;
 #[path = "command/guests.rs"]
@@ -15,8 +17,6 @@ mod handlers;
 mod lead;
 #[path = "command/leaders.rs"]
 mod leaders;
-#[path = "command/levels.rs"]
-mod levels;
 #[path = "command/looks.rs"]
 mod looks;
 #[path = "command/messages.rs"]
@@ -266,7 +266,7 @@ fn failure_says_why_there_is_no_access() {
     assert_eq!(status, 3);
     assert!(why.contains("no answer"), "{why}");
 
-    let (status, why) = failure(&["members"]);
+    let (status, why) = failure(&["-o", "bind=127.0.0.1:0", "members"]);
     assert_eq!(status, 2);
     assert!(why.contains("--address"), "{why}");
 }
@@ -487,6 +487,14 @@ fn http(address: &str, host: &str, path: &str) -> (u16, String) {
     (head.split(' ').nth(1).unwrap().parse().unwrap(), body.to_owned())
 }
 
+/// The metrics at an address, without the label that every series of a node has.
+fn scrape(address: &str) -> String {
+    let text = http(address, "localhost", "/metrics").1;
+    let port = text.split("worker=\"").nth(1).and_then(|rest| rest.split('"').next());
+    let label = format!("worker=\"{}\"", port.unwrap_or_default());
+    text.replace(&format!(",{label}"), "").replace(&format!("{{{label}}}"), "")
+}
+
 /// Starts `serve`. Returns its address.
 fn serve(seed: &str) -> (Running, String) {
     let args = ["-a", seed, "serve", "--listen", "127.0.0.1:0"];
@@ -507,7 +515,7 @@ fn serve_answers_health_metrics_and_json() {
     let json = |path: &str| -> Value { serde_json::from_str(&get(path).1).unwrap() };
 
     assert_eq!(get("/healthz"), (200, "joined\n".to_owned()));
-    assert!(get("/metrics").1.contains("cluster_gossip_members{status=\"alive\"} 2"));
+    assert!(scrape(&address).contains("cluster_gossip_members{status=\"alive\"} 2"));
     assert_eq!(json("/api/members")[0]["id"], "a");
     until("the entry is served", || json("/api/entries?prefix=lo")[0]["value"] == 0.5);
     assert_eq!(json("/api/entries?key=load&member=b"), Value::Array(Vec::new()));

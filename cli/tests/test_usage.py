@@ -96,9 +96,9 @@ def test_script_that_keeps_its_key_in_the_secret_variable_still_connects() -> No
         assert member.id[:8] in run(*options, "members", CLUSTER_GOSSIP_SECRET=key).stdout
 
 
-def test_unrelated_secret_variable_only_warns(node: Node) -> None:
-    done = run("-a", node.address, "members", CLUSTER_GOSSIP_SECRET="shop-keys")
-    assert "ignored" in done.stderr and "shop-keys" not in done.stderr
+def test_short_secret_variable_is_an_error_that_hides_the_value(node: Node) -> None:
+    done = run("-a", node.address, "members", status=2, CLUSTER_GOSSIP_SECRET="shop-keys")
+    assert "needs at least 32" in done.stderr and "shop-keys" not in done.stderr
 
 
 @pytest.mark.parametrize(

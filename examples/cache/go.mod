@@ -2,6 +2,6 @@ module cache
 
 go 1.24
 
-require github.com/cluster-gossip/cluster-gossip/bindings/go v0.4.0
+require github.com/cluster-gossip/cluster-gossip/bindings/go v0.5.0
 
 replace github.com/cluster-gossip/cluster-gossip/bindings/go => ../../bindings/go

@@ -63,7 +63,8 @@ int main(int argc, char **argv) {
 
     if (argc != 2) return fail("usage: cron FILE");
     block_signals(&service.signals);
-    if (gossip_config_new(&config) || gossip_config_set(config, "defaults", "2", err, sizeof err) ||
+    if (gossip_config_new(&config) ||
+        gossip_config_set(config, "cluster", "default", err, sizeof err) ||
         gossip_config_read_env(config, NULL, 0, err, sizeof err) ||
         gossip_open(config, &service.node, err, sizeof err) ||
         gossip_watch_schedule(service.node, "reports", GOSSIP_NUL, "1s", "", 0, 0, &job, err,

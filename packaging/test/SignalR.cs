@@ -15,13 +15,13 @@ using var timeout = new CancellationTokenSource(TimeSpan.FromMinutes(1));
 // The first server uses the application's node, and the second a configuration section.
 await using var first = await StartAsync(builder => builder.Services
     .AddClusterGossip(settings => (settings.Cluster, settings.Bind) = ("chat", "127.0.0.1:0"))
-    .AddSignalR().AddClusterGossip());
+    .AddSignalR().AddClusterGossipBackplane());
 await using var second = await StartAsync(builder =>
 {
     var section = builder.Configuration.GetSection("Gossip");
     (section["Cluster"], section["Bind"]) = ("chat", "127.0.0.1:0");
     section["Seeds"] = first.Services.GetRequiredService<Node>().Address;
-    builder.Services.AddSignalR().AddClusterGossip(section);
+    builder.Services.AddSignalR().AddClusterGossipBackplane(section);
 });
 
 using var client = new ClientWebSocket { Options = { Proxy = null } };

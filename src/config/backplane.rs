@@ -5,15 +5,11 @@ use super::table::Setting;
 use crate::error::{Error, Result, Status};
 
 /// Each setting, its default without seeds, and its default with seeds.
-const DEFAULTS: [(&str, &str, &str); 4] = [
-    // The workers on one host find each other in the port range, so they need no seeds.
-    ("bind", "127.0.0.1:4711-4774", ":4711-4774"),
+const DEFAULTS: [(&str, &str, &str); 2] = [
     // A backplane has no state that an early bootstrap could miss.
     ("bootstrap_timeout", "500ms", "2s"),
     // How long an exiting publisher waits for a stalled worker.
     ("leave_timeout", "5s", "5s"),
-    // Covers an outage of a minute, and the time in which the members find each other again.
-    ("message_grace", "90s", "90s"),
 ];
 
 /// The default that `backplane` gives a setting, if it changes that default.
@@ -40,10 +36,10 @@ mod tests {
     #[test]
     fn defaults_follow_the_seeds_and_yield_to_explicit_values() {
         for (text, expected) in [
-            ("backplane=on", ["127.0.0.1:4711-4774", "500ms", "5s", "90s"]),
-            ("backplane=on\nseeds=web1\nprofile=wan", [":4711-4774", "2s", "5s", "90s"]),
-            ("seeds=web1\nbind=:1\nleave_timeout=1s\nbackplane=on", [":1", "2s", "1s", "90s"]),
-            ("profile=wan\nbackplane=on\nbackplane=off", ["", "10s", "3s", "0ms"]),
+            ("backplane=on", ["500ms", "5s"]),
+            ("backplane=on\nseeds=web1\nprofile=wan", ["2s", "5s"]),
+            ("seeds=web1\nleave_timeout=1s\nbackplane=on", ["2s", "1s"]),
+            ("profile=wan\nbackplane=on\nbackplane=off", ["10s", "3s"]),
         ] {
             let config = Config::from_text(text).unwrap();
             assert_eq!(DEFAULTS.map(|(name, ..)| config.get(name).unwrap()), expected, "{text}");

@@ -25,8 +25,8 @@ macro_rules! settings {
             $($($(#[doc = $doc])+ pub $name: $type,)+)+
             /// See [`Config::follow_seal`]. Only the CLI needs this, so it has no row.
             pub follows_seal: bool,
-            /// The user has set `bootstrap_timeout`, even if to its default.
-            pub is_bootstrap_timeout_explicit: bool,
+            /// The user has set `bind`, even if to its default.
+            pub is_bind_explicit: bool,
             /// The user has set `message_grace`, even if to its default.
             pub is_message_grace_explicit: bool,
             /// The user has set `seal`, even if to its default.
@@ -41,7 +41,7 @@ macro_rules! settings {
                     $name: $form$(($argument))?.read($bounds, $default).expect("a valid default"),
                 )+)+
                     follows_seal: false,
-                    is_bootstrap_timeout_explicit: false,
+                    is_bind_explicit: false,
                     is_message_grace_explicit: false,
                     is_seal_explicit: false,
                     is_leave_timeout_explicit: false,

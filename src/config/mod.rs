@@ -8,7 +8,7 @@
 pub mod address;
 mod backplane;
 mod declare;
-pub mod defaults;
+mod defaults;
 pub(crate) mod document;
 mod dump;
 mod form;
@@ -105,6 +105,7 @@ impl Config {
     /// Notes that a setting was set, and updates the defaults that depend on it.
     fn note_given(&mut self, name: &'static str) {
         self.given.insert(name);
+        self.settings.is_bind_explicit |= name == "bind";
         self.update_defaults(name);
     }
 
@@ -136,6 +137,13 @@ impl Config {
     #[doc(hidden)]
     pub fn follow_seal(mut self) -> Config {
         self.settings.follows_seal = true;
+        self
+    }
+
+    /// Treats the current `bind` as a default. For the CLI, which chooses its own default ports.
+    #[doc(hidden)]
+    pub fn imply_bind(mut self) -> Config {
+        self.settings.is_bind_explicit = false;
         self
     }
 
@@ -171,9 +179,7 @@ impl Config {
                 "tags: a value contains a comma, or begins or ends with a space",
             ));
         }
-        checked.is_bootstrap_timeout_explicit = self.is_given("bootstrap_timeout");
         checked.is_message_grace_explicit = self.is_given("message_grace");
-        checked.is_seal_explicit = self.is_given("seal");
         checked.is_leave_timeout_explicit = self.is_given("leave_timeout");
         if self.is_given("secret") {
             checked.check_given_secret()?;
@@ -291,6 +297,12 @@ fn refusal(row: &Setting, value: &str, why: &str) -> Error {
         format!(
             "{name}: the value contains an encryption key, so it is not shown; put keys in the \
              keys setting"
+        )
+    } else if name == "defaults" {
+        format!(
+            "defaults: {} is not supported, because there is one set of defaults; remove this \
+             setting, and follow the upgrade steps in the changelog",
+            shown(value)
         )
     } else {
         format!("{name}: {} {why}", shown(value))

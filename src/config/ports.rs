@@ -17,9 +17,9 @@ pub struct Ports {
 }
 
 impl Ports {
-    /// The port of a seed if neither the seed nor the setting `bind` names one. Any port
-    /// would do, but all releases must have the same.
-    pub const DEFAULT: Ports = Ports::one(4711);
+    /// The ports in the default of `bind`, and those of a seed if neither the seed nor `bind` names
+    /// any. All members must agree on them. They are enough for a worker on each of 64 cores.
+    pub const DEFAULT: Ports = Ports { first: 4711, last: 4774 };
 
     /// A single port.
     pub const fn one(port: u16) -> Ports {

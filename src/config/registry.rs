@@ -48,7 +48,7 @@ mod tests {
             assert_eq!(settings.seed_names().collect::<Vec<_>>(), ["a", "b"]);
         }
         Config::new().registry("b").observer(true).settings().unwrap();
-        assert_eq!(Config::new().backplane(true).registry("b").get("bind").unwrap(), ":4711-4774");
+        assert_eq!(Config::new().registry("b").get("bind").unwrap(), ":4711-4774");
     }
 
     #[test]

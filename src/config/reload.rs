@@ -24,12 +24,8 @@ pub(crate) fn reload(settings: &mut Settings, config: &Config) -> Result<Reloade
     let given = config.settings()?;
     // These settings are not live, so the defaults that they choose stay too.
     let kept = config.clone().profile(settings.profile).backplane(settings.backplane);
-    let mut wanted = *kept.defaults(settings.defaults).settings;
+    let mut wanted = *kept.settings;
     (wanted.profile, wanted.backplane) = (given.profile, given.backplane);
-    // A program selects its level in code, so a reloaded file that lacks it asks for no change.
-    if config.is_given("defaults") {
-        wanted.defaults = given.defaults;
-    }
     // The keys follow the file that the node has opened, or stay until it opens one.
     if !settings.keys_file.is_empty() || !wanted.keys_file.is_empty() {
         wanted.keys = settings.keys.clone();

@@ -5,7 +5,6 @@ use std::net::SocketAddr;
 use zeroize::Zeroizing;
 
 use super::Config;
-use super::defaults::Behavior;
 use super::settings::Settings;
 use crate::error::{Error, Result, Status};
 use crate::model::SealMode;
@@ -68,7 +67,7 @@ impl Settings {
 
     /// Checks a `secret` that the user has set.
     pub(super) fn check_given_secret(&self) -> Result<()> {
-        if !self.has_secret() && self.has(Behavior::RequiredSecret) {
+        if !self.has_secret() {
             return Err(Error::new(Status::BadSetting, EMPTY));
         }
         Ok(())
@@ -78,7 +77,7 @@ impl Settings {
     pub(crate) fn check_exposure(&self, bound: SocketAddr) -> Result<()> {
         let is_exposed = !bound.ip().to_canonical().is_loopback() && !self.observer;
         let has_chosen = self.has_secret() || self.is_seal_explicit;
-        if is_exposed && !has_chosen && self.has(Behavior::RequiredEncryption) {
+        if is_exposed && !has_chosen {
             let text = format!(
                 "other hosts can reach this node at {bound}, so it needs encryption: set the same \
                  secret (CLUSTER_GOSSIP_SECRET) on all members, or set seal=require to use keys, or \
@@ -91,21 +90,11 @@ impl Settings {
 
     /// Whether the node accepts plaintext, although the user has not chosen `seal=off`.
     pub(crate) fn needs_plaintext_notice(&self) -> bool {
-        match self.seal {
-            SealMode::Require => false,
-            SealMode::Accept => true,
-            SealMode::Off => !self.is_seal_explicit,
-        }
+        self.seal == SealMode::Accept
     }
 }
 
 impl Config {
-    /// The warning about a `secret` that is set but empty, unless encryption was turned off.
-    pub(crate) fn empty_secret_warning(&self) -> Option<&'static str> {
-        let is_empty = self.is_given("secret") && !self.settings.has_secret();
-        (is_empty && !self.is_given("seal")).then_some(EMPTY)
-    }
-
     /// The key that `secret` gives, in the form that `keys` takes. The CLI prints it.
     #[doc(hidden)]
     pub fn derived_key(&self) -> Option<String> {
@@ -141,25 +130,23 @@ mod tests {
     }
 
     #[test]
-    fn empty_secret_is_a_warning_and_at_level_2_an_error() {
+    fn empty_secret_is_refused() {
         let config =
             Config::from_text("secret = #k9Zq0v7Hh2Lr5Tn8Wc1Yb4Md6Pf0Sg3Ju7Xe9Ai2").unwrap();
-        assert!(config.empty_secret_warning().is_some());
-        config.settings().unwrap();
-        let error = config.defaults(2).settings().unwrap_err();
+        let error = config.settings().unwrap_err();
         assert!(error.message().contains("begins with #"), "{error}");
     }
 
     #[test]
-    fn level_2_refuses_plaintext_beyond_loopback_unless_it_is_chosen() {
+    fn plaintext_beyond_loopback_is_refused_unless_it_is_chosen() {
         let is_allowed = |text: &str, bound: &str| {
             let settings = Config::from_text(text).unwrap().settings().unwrap();
             settings.check_exposure(bound.parse().unwrap()).is_ok()
         };
-        assert!(!is_allowed("defaults=2", "0.0.0.0:1"));
-        assert!(!is_allowed("defaults=2\nkeys_file=/keys", "10.0.0.1:1"));
-        assert!(is_allowed("defaults=2", "127.0.0.1:1"));
-        for text in ["", "defaults=2\nseal=off", &format!("defaults=2\nsecret={SECRET}")] {
+        assert!(!is_allowed("", "0.0.0.0:1"));
+        assert!(!is_allowed("keys_file=/keys", "10.0.0.1:1"));
+        assert!(is_allowed("", "127.0.0.1:1"));
+        for text in ["seal=off", &format!("secret={SECRET}")] {
             assert!(is_allowed(text, "0.0.0.0:1"), "{text}");
         }
     }

@@ -1,7 +1,6 @@
 //! What follows from several settings together.
 
 use super::address::HostPort;
-use super::defaults::Behavior;
 use super::ports::Ports;
 pub use super::table::Settings;
 use crate::model::{NAME_MAX, PUBLISHER_TAG, Sealing, Tags, WEIGHT_TAG, ZONE_TAG};
@@ -60,13 +59,7 @@ impl Settings {
 
     /// Time in which the work of a leader job must return at shutdown.
     pub fn job_stop_time(&self) -> std::time::Duration {
-        let is_long = self.has(Behavior::LongJobStop) && !self.is_leave_timeout_explicit;
-        if is_long { JOB_STOP_TIME } else { self.leave_timeout }
-    }
-
-    /// Whether `message_grace` is only a default, of which the application may not know.
-    pub(crate) fn has_implied_grace(&self) -> bool {
-        (self.backplane || self.has(Behavior::MessageGrace)) && !self.is_message_grace_explicit
+        if self.is_leave_timeout_explicit { self.leave_timeout } else { JOB_STOP_TIME }
     }
 
     /// Whether the node keeps its shared values in a file. Observers ignore `shared_file`.

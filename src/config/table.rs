@@ -44,15 +44,9 @@ settings! {
     "Essential settings" {
         /// Name of the cluster. A node drops packets that carry a different cluster name and logs a
         /// warning, even if the two clusters share seeds. Give each application its own name: two
-        /// applications that keep the default merge into one cluster as soon as a node of one
-        /// contacts a node of the other.
+        /// applications with the same name merge into one cluster as soon as a node of one contacts
+        /// a node of the other. A member must set cluster or bind.
         0 cluster: String = "default", Text(parse::cluster) in "1 to 64 bytes", Fixed;
-
-        /// Level of the default behavior. Level 2 is what a production service needs, and join
-        /// selects it: for example, leader jobs are retried, and a node that other hosts can reach
-        /// needs a secret. Level 1 keeps existing programs unchanged. Explicit settings and
-        /// arguments override the level, and members with different levels form one cluster.
-        77 defaults: usize = "1", Integer in "1..2", Fixed;
 
         /// Local address to listen on for UDP and TCP, such as :4711, 10.0.0.7:4711 or db1:4711. It
         /// can also be an interface or a subnet, such as eth0:4711 or 10.0.0.0/8:4711. With a port
@@ -60,12 +54,15 @@ settings! {
         /// missing, the operating system assigns one. An empty value or a bare :PORT listens on all
         /// IPv4 and IPv6 addresses; 0.0.0.0 listens on IPv4 only. A host name is resolved once, and
         /// opening the node blocks until then. Seed nodes need a fixed port or port range.
-        3 bind: String = "",
+        /// With seeds, registry or advertise, the default is :4711-4774, unless they name only
+        /// loopback addresses and no secret, keys or seal is set. An observer's default port is 0.
+        /// A member that listens beyond loopback needs a secret, or an explicit seal.
+        3 bind: String = "127.0.0.1:4711-4774",
             Address(parse::bind) in "IP, name, interface or subnet, and ports", Fixed;
 
         /// Addresses of existing members to contact when joining the cluster. One reachable seed is
         /// enough. A DNS name expands to all of its addresses and is resolved again periodically. A
-        /// seed without a port uses the port or range of bind, or 4711 if bind has none. Use
+        /// seed without a port uses the port or range of bind, or 4711-4774 if bind has none. Use
         /// dnssrv+NAME for SRV records, file+PATH for a file of addresses, and lan+PORT for
         /// multicast discovery. With no seeds and no port range in bind, the node runs as a
         /// single-node cluster until another node joins it. A node can list itself, so all nodes
@@ -152,11 +149,14 @@ settings! {
         53 profile: Profile = "lan", Choice(&Profile::ALL) in "local lan wan", Fixed;
 
         /// Configures this node to carry messages between the workers of a web application. The
-        /// framework adapters turn it on. It requires a cluster name, and changes four defaults:
-        /// bind to 127.0.0.1:4711-4774, bootstrap_timeout to 500ms, leave_timeout to 5s and
-        /// message_grace to 90s. With seeds, bind is :4711-4774 and bootstrap_timeout is 2s. A node
-        /// that knows no listener also waits up to 30 s for paused workers before it bootstraps.
+        /// framework adapters turn it on. It requires a cluster name, and changes two defaults:
+        /// leave_timeout to 5s, and bootstrap_timeout to 500ms, or to 2s with seeds. A node that
+        /// knows no listener also waits up to 30 s for paused workers before it bootstraps.
         71 backplane: bool = "off", Switch in "on off", Fixed;
+
+        /// Selects the defaults, of which there is only one set, so no program needs it. Like bind,
+        /// it lets a member open without a cluster name.
+        77 defaults: usize = "2", Integer in "2..2", Fixed;
     }
 
     "Joining and leaving" {
@@ -171,8 +171,7 @@ settings! {
         /// with the other seeds when they respond. With a lower value the first member is ready
         /// sooner, but so is a member that is only cut off from its cluster. With 0, a single node
         /// or a group on one host waits for silent seeds indefinitely. A group on several hosts
-        /// still bootstraps after 10 s. With defaults=1, setting any value, even 10s, also turns
-        /// on the strict bootstrap of defaults=2.
+        /// still bootstraps after 10 s.
         58 bootstrap_timeout: Duration = "10s", Time in "0ms..24h", Fixed;
 
         /// Alternative cluster name, used to rename a running cluster. The node accepts packets
@@ -198,8 +197,8 @@ settings! {
         /// are flushed, and the members acknowledge the departure. Raise it for large values on
         /// slow links. Receivers of messages that make progress get up to 30 times as long. With 0,
         /// the node announces its departure once and does not wait, so its last writes may be lost
-        /// and members may see it as dead. If set, or with defaults=1, it also limits how long
-        /// leader jobs take to stop.
+        /// and members may see it as dead. If set, it also replaces the 25 s that leader jobs get
+        /// to stop.
         32 leave_timeout: Duration = "1s" (local "1s", wan "3s"), Time in "0ms..10m", Live;
 
         /// Number of members that must acknowledge this node's departure. In a small cluster, half
@@ -478,8 +477,9 @@ settings! {
         /// network outage or a pause loses nothing. Set it on senders and listeners. These messages
         /// are the first to be dropped if max_message_buffer is full. If you set it explicitly, an
         /// open request to one such listener also waits until its timeout. The effective value is
-        /// at most departed_grace.
-        74 message_grace: Duration = "0ms", Time in "0ms..24h", Fixed;
+        /// at most departed_grace. The default covers an outage of a minute, and the time in which
+        /// the members find each other again.
+        74 message_grace: Duration = "90s", Time in "0ms..24h", Fixed;
 
         /// Makes sends and requests fail with GOSSIP_ERR_NOT_READY while this node knows no member
         /// without this setting. The framework adapters wait 15 s for one, and then report an

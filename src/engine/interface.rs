@@ -176,8 +176,7 @@ pub struct Identity {
     pub rng_seed: u64,
     /// Key of the tokens that prove addresses: secret random bits of the operating system.
     pub token_key: u128,
-    /// The library version that this member publishes. `None` imitates a release that published
-    /// no version, which only tests do.
+    /// The library version that this member publishes. Only tests pass `None`.
     pub version: Option<&'static str>,
 }
 

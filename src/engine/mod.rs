@@ -304,10 +304,6 @@ impl Engine {
     /// Replaces the thresholds, before the first input. Only the simulator does so.
     pub fn set_tuning(&mut self, tuning: Tuning) {
         (self.cx.tuning, self.cx.members.shared_from) = (tuning, tuning.shared_claims_members);
-        if !tuning.reads_fragments {
-            self.update_contact(|contact| contact.versions.1 = packet::VERSION);
-            self.finish();
-        }
     }
 
     /// Starts a call at `now`. Late timers show that this process was paused. Note the pause before

@@ -39,9 +39,6 @@ pub struct Tuning {
     /// Maximum fanout of an entry rumor. The acknowledgements arrive together, and must fit the
     /// default socket buffer of Linux. Any value.
     pub fanout_max: usize,
-    /// Whether the node's record offers to receive fragments. If not, other members treat the node
-    /// like an older release. Any value.
-    pub reads_fragments: bool,
 
     /// Number of members up to which each new record gets a `PROVE`, because that is faster than
     /// vouching. Any value.
@@ -122,7 +119,6 @@ impl Default for Tuning {
             load_peers: 4 * SMALL_CLUSTER,
             load_changes: 32,
             fanout_max: 256,
-            reads_fragments: true,
             proven_members: SMALL_CLUSTER,
             proofs_at_once: MANY_CHANGES,
             proofs_per_round: 16,

@@ -111,6 +111,7 @@ impl ErrorKind {
             Status::Observer => ErrorKind::Observer,
             Status::Excluded => ErrorKind::Excluded,
             Status::NotReady => ErrorKind::NotReady,
+            Status::RequestFailed => ErrorKind::RequestFailed,
             Status::NoResources => ErrorKind::NoResources,
             Status::Failed => ErrorKind::Failed,
             // Only the C ABI has handles and queues that fail with these.

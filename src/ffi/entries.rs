@@ -278,7 +278,7 @@ pub unsafe extern "C" fn gossip_any_unpack(
     })
 }
 
-/// The sequence number: starts at 1 in each life of the member and grows with each set and delete.
+/// The sequence number: starts again in each life of the member and grows with each set and delete.
 /// For an entry of a journal, its position. 0 for NULL.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn gossip_entry_seq(entry: *const gossip_entry) -> u64 {

@@ -61,8 +61,8 @@ pub const GOSSIP_EVENT_NODE_STATE: u32 = 0x10000u32;
 pub const GOSSIP_EVENT_SYNCED: u32 = 0x20000u32;
 /// Agreement was reached, has changed its value or was lost.
 ///
-/// Only for subscriptions of gossip_watch_subscribe; others may request it, but never get it. Code:
-/// GOSSIP_CONSENSUS_*. Entry: one with the agreed value.
+/// Only for subscriptions of gossip_watch_subscribe. Code: GOSSIP_CONSENSUS_*. Entry: one with the
+/// agreed value.
 pub const GOSSIP_EVENT_CONSENSUS: u32 = 0x40000u32;
 /// The set of present members has changed, and has then stayed the same for a second.
 ///

@@ -1,7 +1,6 @@
 //! journals: bounded lists to which a member only appends
 
 use std::ffi::{c_char, c_void};
-use std::ptr;
 
 use super::objects::NodeObject;
 use super::state::plain;
@@ -123,23 +122,10 @@ pub unsafe extern "C" fn gossip_journal_get(
     })
 }
 
-/// Deletes a journal of this node with all its entries.
+/// Deletes a journal of this node with all its entries. *seq (may be NULL) receives the sequence
+/// number of the deletion, for gossip_wait_held.
 ///
 /// GOSSIP_ERR_NOT_FOUND (there is no such journal), and the errors of gossip_delete.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn gossip_journal_delete(
-    node: gossip_node,
-    key: *const c_char,
-    key_len: usize,
-    errbuf: *mut c_char,
-    errbuf_len: usize,
-) -> gossip_status {
-    // SAFETY: as for gossip_journal_delete_seq.
-    unsafe { gossip_journal_delete_seq(node, key, key_len, ptr::null_mut(), errbuf, errbuf_len) }
-}
-
-/// Like gossip_journal_delete. *seq (may be NULL) receives the sequence number of the deletion, for
-/// gossip_wait_held.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn gossip_journal_delete_seq(
     node: gossip_node,

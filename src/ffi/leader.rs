@@ -33,9 +33,10 @@ pub(super) fn election(quorum: usize, lease_ms: i32) -> Result<LeaderOptions> {
 ///   GOSSIP_QUORUM_AUTO: a majority of a voter set that follows the candidates.
 /// - lease_ms: 500 to 60000; 0 for 3000. With a quorum, a new candidate waits that long.
 ///
-/// Most programs need only gossip_run_as_leader. Here, gossip_term_wait waits for a term.
-/// GOSSIP_EVENT_LEADER and GOSSIP_WAIT_TERM_END report its end; the node stays a candidate.
-/// gossip_watch_free and gossip_leave resign at once, so stop the work first.
+/// Most programs need only gossip_run_as_leader. A candidate is a job without retries that keeps
+/// its lease between two runs: take each term with gossip_term_wait. GOSSIP_EVENT_LEADER and
+/// GOSSIP_WAIT_TERM_END report its end, and gossip_watch_free resigns. gossip_leave ends the term,
+/// and waits for the work unless the calling thread has taken the term.
 ///
 /// GOSSIP_ERR_INVALID_ARGUMENT (also if the node stands under this name already), GOSSIP_ERR_LIMIT
 /// (more than 64 names), GOSSIP_ERR_OBSERVER, GOSSIP_ERR_LEFT, GOSSIP_ERR_BANNED.

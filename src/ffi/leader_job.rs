@@ -20,10 +20,10 @@ pub const GOSSIP_JOB_ONCE: u32 = 1;
 
 /// Flag of a job: a failure of the work does not end it. The node logs the failure, releases the
 /// lease, and campaigns again after a backoff of 1 s that doubles up to 30 s. It has no effect
-/// together with GOSSIP_JOB_ONCE. With defaults=2, this is the default.
+/// together with GOSSIP_JOB_ONCE. This is the default.
 pub const GOSSIP_JOB_RETRY: u32 = 2;
 
-/// Flag of a job: a failure of the work ends it, even with defaults=2.
+/// Flag of a job: a failure of the work ends it.
 pub const GOSSIP_JOB_NO_RETRY: u32 = 256;
 
 fn options(quorum: usize, lease_ms: i32, watchdog_ms: i64, flags: u32) -> Result<JobOptions> {
@@ -37,8 +37,7 @@ fn options(quorum: usize, lease_ms: i32, watchdog_ms: i64, flags: u32) -> Result
         election: election(quorum, lease_ms)?,
         watchdog: (watchdog > 0).then(|| Duration::from_millis(watchdog)),
         once: flags & GOSSIP_JOB_ONCE != 0,
-        retry: flags & GOSSIP_JOB_RETRY != 0,
-        no_retry: flags & GOSSIP_JOB_NO_RETRY != 0,
+        retry: flags & GOSSIP_JOB_NO_RETRY == 0 || flags & GOSSIP_JOB_RETRY != 0,
     })
 }
 
@@ -86,8 +85,8 @@ pub unsafe extern "C" fn gossip_run_as_leader(
 
 /// Starts to campaign for a job, whose terms you take with gossip_term_wait.
 ///
-/// Unlike a plain candidate, a job holds the lease for as long as its work runs: leaving never
-/// releases the lease early. gossip_watch_free declares that the work has stopped, and resigns.
+/// A job holds the lease for as long as its work runs: leaving never releases the lease early.
+/// gossip_watch_free declares that the work has stopped, and resigns.
 ///
 /// - name, quorum, lease_ms: as in gossip_watch_leader. Prefer GOSSIP_QUORUM_AUTO.
 /// - watchdog_ms: the term ends if gossip_term_progress is not called for this long; 0 for none.
@@ -187,7 +186,7 @@ pub extern "C" fn gossip_term_progress(watch: gossip_watch, term: u64) -> gossip
 
 /// Reports that the work of a term has failed, and learns whether the job should go on.
 ///
-/// `message` is always logged. *goes_on is 1 with GOSSIP_JOB_RETRY, and also if the term was
+/// `message` is always logged. *goes_on is 1 if the job is retried, and also if the term was
 /// already lost, because canceled work often fails with an error of its own. Otherwise it is 0:
 /// free the watch, and pass the failure on. Call this before gossip_term_done.
 #[unsafe(no_mangle)]
@@ -224,8 +223,7 @@ pub extern "C" fn gossip_term_done(watch: gossip_watch, term: u64) -> gossip_sta
 pub extern "C" fn gossip_job_stop(job: gossip_watch) -> gossip_status {
     guard(|| {
         let (object, node) = find(job)?;
-        let seat = object.watch.seat().ok().filter(|seat| seat.is_job());
-        node.node.store()?.stop_job(seat.ok_or_else(|| invalid("this watch is not a job"))?);
+        node.node.store()?.stop_job(object.watch.seat()?);
         Ok(())
     })
 }
@@ -235,8 +233,8 @@ pub extern "C" fn gossip_job_stop(job: gossip_watch) -> gossip_status {
 /// gossip_leave and gossip_leave_flush do this themselves. Call it before gossip_leave_nowait, so
 /// that a successor need not wait for the leases to run out.
 ///
-/// GOSSIP_OK when the work has stopped, or leave_timeout after the first call; with defaults=2,
-/// 25 s unless leave_timeout is set. GOSSIP_ERR_TIMEOUT if timeout_ms passes first.
+/// GOSSIP_OK when the work has stopped, or 25 s after the first call; leave_timeout replaces the
+/// 25 s if it is set. GOSSIP_ERR_TIMEOUT if timeout_ms passes first.
 #[unsafe(no_mangle)]
 pub extern "C" fn gossip_stop_jobs(node: gossip_node, timeout_ms: i32) -> gossip_status {
     guard(|| {
@@ -244,17 +242,5 @@ pub extern "C" fn gossip_stop_jobs(node: gossip_node, timeout_ms: i32) -> gossip
         object.node.store()?;
         let is_over = object.node.stop_jobs(timeout(timeout_ms)?);
         if is_over { Ok(()) } else { Err(Status::Timeout.into()) }
-    })
-}
-
-/// Lets the leases of plain candidates run out when the node leaves, instead of releasing them.
-///
-/// Call it before you leave if their work may still be running. gossip_leave_flush does this
-/// itself. Until the node leaves, gossip_watch_free still releases a lease.
-#[unsafe(no_mangle)]
-pub extern "C" fn gossip_abandon_leases(node: gossip_node) -> gossip_status {
-    guard(|| {
-        handle::get::<NodeObject>(node.id)?.node.store()?.abandon_leases();
-        Ok(())
     })
 }

@@ -2,14 +2,12 @@
 
 use std::collections::BTreeMap;
 use std::ffi::c_char;
-use std::time::Duration;
 
 use super::objects::{ConfigObject, NodeObject};
 use super::table::guard_table;
 use super::types::{
     gossip_bytes, gossip_config, gossip_members, gossip_node, gossip_status, gossip_table,
 };
-use crate::config::defaults::JOIN_LEVEL;
 use crate::config::{Config, VALUE_LEN_MAX};
 use crate::error::{Result, node_closed};
 use crate::ffi::support::guard::{guard, guard_bytes, guard_err};
@@ -42,12 +40,9 @@ pub const GOSSIP_STATE_BANNED: i32 = 6;
 /// Close the node.
 pub const GOSSIP_STATE_FAILED: i32 = 7;
 
-/// The value of the setting `defaults` with which a binding's `join` opens its node.
-pub const GOSSIP_JOIN_DEFAULTS: i32 = 2;
 /// The time for which `join` waits until its node is synced.
 pub const GOSSIP_JOIN_TIMEOUT_MS: i32 = 15000;
 
-const _: () = assert!(GOSSIP_JOIN_DEFAULTS as usize == JOIN_LEVEL);
 const _: () = assert!(GOSSIP_JOIN_TIMEOUT_MS as u128 == JOIN_TIMEOUT.as_millis());
 
 /// Format: the protobuf message cluster.gossip.GossipState, as Proto.Actor encodes it.
@@ -57,8 +52,8 @@ pub const GOSSIP_FORMAT_JSON: i32 = 2;
 /// Format: the text format of Prometheus.
 pub const GOSSIP_FORMAT_PROMETHEUS: i32 = 3;
 
-/// Value of `wait` in gossip_watch_node and gossip_wait_explain: at least `number` members are
-/// alive, as in gossip_wait_for_members.
+/// Value of `wait` in gossip_watch_node: at least `number` members are alive, as in
+/// gossip_wait_for_members.
 pub const GOSSIP_WAIT_MEMBERS: i32 = 1;
 /// Value of `wait`: the node is synced, as in gossip_wait_synced.
 pub const GOSSIP_WAIT_SYNCED: i32 = 2;
@@ -91,7 +86,7 @@ pub const GOSSIP_WAIT_SEND_ROOM: i32 = 11;
 /// so it precedes later messages of any member. A receiver that is silent for 250 ms is skipped.
 pub const GOSSIP_WAIT_DELIVERED: i32 = 12;
 /// Value of `wait`: like GOSSIP_WAIT_DELIVERED, but only for the listeners of the topic `name`.
-/// With defaults=2, it also skips a receiver that has held up sends for 250 ms, as on a slow link.
+/// It also skips a receiver that has held up sends for 250 ms, as on a slow link.
 pub const GOSSIP_WAIT_ORDERED: i32 = 13;
 /// Value of `wait`: the messages sent before the watch began no longer depend on this node. It ends
 /// with GOSSIP_ERR_NOT_FOUND if they are dropped for a member that may still run. With `number` 0,
@@ -393,8 +388,7 @@ pub extern "C" fn gossip_leave(node: gossip_node, timeout_ms: i32) -> gossip_sta
 /// Call this after gossip_leave_nowait if your own wait for GOSSIP_WAIT_LEFT has timed out, because
 /// the process may exit next. gossip_leave does so itself.
 ///
-/// If the node is still waiting for its handlers, it announces its departure now with defaults=2,
-/// and otherwise warns.
+/// If the node is still waiting for its handlers, it announces its departure now.
 #[unsafe(no_mangle)]
 pub extern "C" fn gossip_leave_timed_out(node: gossip_node) -> gossip_status {
     guard(|| handle::get::<NodeObject>(node.id)?.node.on_leave_timeout())
@@ -409,8 +403,8 @@ pub extern "C" fn gossip_leave_nowait(node: gossip_node) -> gossip_status {
 
 /// Leaves the cluster, and waits only for the flush of gossip_leave. That takes at most
 /// leave_timeout, or longer while receivers of messages make progress. Returns at once if the node
-/// has nothing to flush. For destructors and exit handlers. Includes gossip_abandon_leases and
-/// gossip_stop_jobs. Also waits for the last save of the shared_file.
+/// has nothing to flush. For destructors and exit handlers. Includes gossip_stop_jobs. Also
+/// waits for the last save of the shared_file.
 ///
 /// GOSSIP_ERR_TIMEOUT if shared values, journal entries, bans or messages may be lost.
 /// GOSSIP_ERR_FAILED.
@@ -493,31 +487,6 @@ pub extern "C" fn gossip_wait_synced(node: gossip_node, timeout_ms: i32) -> goss
     guard(|| {
         handle::get::<NodeObject>(node.id)?.node.wait_explained(Goal::Synced, timeout(timeout_ms)?)
     })
-}
-
-/// Explains why a wait has failed: what is missing, and what the seeds answer.
-///
-/// Returns the same as the wait would with a timeout_ms of 0, and writes the explanation to errbuf,
-/// as "2 of 3 members are present after 10 s; seed db1:4711: no answer". `wait` is one of
-/// GOSSIP_WAIT_*, `alive` as in gossip_wait_for_members, for gossip_wait_topology the version
-/// (otherwise ignored), and waited_ms the time for which you have waited (-1: not mentioned).
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn gossip_wait_explain(
-    node: gossip_node,
-    wait: i32,
-    alive: usize,
-    waited_ms: i64,
-    errbuf: *mut c_char,
-    errbuf_len: usize,
-) -> gossip_status {
-    // SAFETY: the caller passes an errbuf with room for errbuf_len bytes, or NULL.
-    unsafe {
-        guard_err(errbuf, errbuf_len, || {
-            let goal = goal(wait, alive as u64)?;
-            let waited = u64::try_from(waited_ms).ok().map(Duration::from_millis);
-            handle::get::<NodeObject>(node.id)?.node.explain(goal, waited)
-        })
-    }
 }
 
 /// Describes the node in a page of text for people: id, addresses, seeds, members, dropped packets

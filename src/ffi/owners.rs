@@ -9,7 +9,7 @@ use super::types::{
     gossip_status, gossip_sub,
 };
 use crate::error::Result;
-use crate::ffi::support::guard::{guard, guard_err, guard_quick};
+use crate::ffi::support::guard::{guard, guard_quick};
 use crate::ffi::support::handle;
 use crate::ffi::support::input::{SETTINGS_MAX, bytes, flags, out, tag, text};
 use crate::runtime::host::clock;
@@ -93,26 +93,6 @@ pub unsafe extern "C" fn gossip_owns(
         place.put(node.node.current_store(false)?.owns(key, &choice)?.unwrap_or(0));
         Ok(())
     })
-}
-
-/// Fails as gossip_owners would with these arguments, and errbuf says why.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn gossip_owners_check(
-    node: gossip_node,
-    count: usize,
-    tag: *const c_char,
-    flags: u32,
-    errbuf: *mut c_char,
-    errbuf_len: usize,
-) -> gossip_status {
-    // SAFETY: the caller passes a tag with a NUL, and an errbuf with room for errbuf_len bytes, or
-    // NULL.
-    unsafe {
-        guard_err(errbuf, errbuf_len, || {
-            let (choice, node) = (choice(count, tag, flags)?, handle::get::<NodeObject>(node.id)?);
-            node.node.current_store(false)?.owns(&[], &choice).map(drop)
-        })
-    }
 }
 
 /// # Safety

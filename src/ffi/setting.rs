@@ -2,14 +2,11 @@
 
 use std::ffi::{CStr, c_char};
 
-use super::types::gossip_status;
-use crate::config;
 use crate::config::table::{ROWS, Setting};
-use crate::ffi::support::guard::{guard_err, guard_or};
-use crate::ffi::support::input::{SHORT_TEXT_MAX, out, text};
+use crate::ffi::support::guard::guard_or;
 use crate::ffi::support::text::of_table;
 
-/// Version of this interface. While it stays the same, functions are added but never changed.
+/// Version of this interface. While it stays the same, no function changes its signature.
 pub const GOSSIP_ABI_VERSION: u32 = 1;
 
 /// Flag of a setting: gossip_reconfigure can change it while the node is open.
@@ -39,28 +36,6 @@ pub extern "C" fn gossip_version() -> *const c_char {
 #[unsafe(no_mangle)]
 pub extern "C" fn gossip_setting_count() -> usize {
     ROWS.len()
-}
-
-/// Finds a setting by its name, and writes its index for the functions below.
-///
-/// GOSSIP_ERR_UNKNOWN_SETTING (errbuf suggests similar names).
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn gossip_setting_find(
-    name: *const c_char,
-    index: *mut usize,
-    errbuf: *mut c_char,
-    errbuf_len: usize,
-) -> gossip_status {
-    // SAFETY: the caller passes a text with a NUL, a place for the result, and an errbuf with room
-    // for errbuf_len bytes, or NULL.
-    unsafe {
-        guard_err(errbuf, errbuf_len, || {
-            let place = out(index)?;
-            let row = config::find(text("name", name, SHORT_TEXT_MAX)?)?;
-            place.put(row.index);
-            Ok(())
-        })
-    }
 }
 
 /// The name of the setting at an index below gossip_setting_count(). This text and those of the

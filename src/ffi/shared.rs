@@ -142,8 +142,8 @@ unsafe fn read<T>(
 /// default first. Never waits for the network.
 ///
 /// The call keeps the default and returns GOSSIP_OK if the key has no value, the node is not synced
-/// yet, or the value has another kind. It reports the last case like gossip_shared_reject. With
-/// defaults=2, it also accepts a text that spells the value, such as "false".
+/// yet, or the value has another kind. It reports the last case like gossip_shared_reject. It also
+/// accepts a text that spells the value, such as "false".
 ///
 /// GOSSIP_ERR_INVALID_KEY, GOSSIP_ERR_RESERVED_KEY, GOSSIP_ERR_ID_TAKEN.
 #[unsafe(no_mangle)]

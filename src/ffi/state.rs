@@ -31,8 +31,8 @@ pub const GOSSIP_GET_SHARED: u32 = 4u32;
 /// Flag of gossip_get: fail with GOSSIP_ERR_NOT_READY unless the node is synced, instead of
 /// returning a partial result.
 pub const GOSSIP_GET_SYNCED: u32 = 8u32;
-/// Flag of gossip_get with GOSSIP_GET_SHARED: if the node has defaults=2, a text that spells a
-/// boolean or a number, such as "false", is returned as that value.
+/// Flag of gossip_get with GOSSIP_GET_SHARED: a text that spells a boolean or a number, such as
+/// "false", is returned as that value.
 pub const GOSSIP_GET_PARSED: u32 = 16u32;
 /// Flag of gossip_set_with and gossip_set_plain: write nothing if the entry already has this type
 /// and value, and neither has a time to live.
@@ -310,24 +310,11 @@ pub unsafe extern "C" fn gossip_delete(
     key: *const c_char,
     key_len: usize,
 ) -> gossip_status {
-    // SAFETY: as for gossip_delete_with.
-    unsafe { gossip_delete_with(node, key, key_len, ptr::null_mut(), 0) }
-}
-
-/// Like gossip_delete, with an errbuf that names the key.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn gossip_delete_with(
-    node: gossip_node,
-    key: *const c_char,
-    key_len: usize,
-    errbuf: *mut c_char,
-    errbuf_len: usize,
-) -> gossip_status {
     // SAFETY: as for gossip_delete_seq.
-    unsafe { gossip_delete_seq(node, key, key_len, ptr::null_mut(), errbuf, errbuf_len) }
+    unsafe { gossip_delete_seq(node, key, key_len, ptr::null_mut(), ptr::null_mut(), 0) }
 }
 
-/// Like gossip_delete_with. *seq (may be NULL) receives the sequence number of the deletion, for
+/// Like gossip_delete. *seq (may be NULL) receives the sequence number of the deletion, for
 /// gossip_wait_held.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn gossip_delete_seq(

@@ -3,7 +3,7 @@
 use std::ffi::c_char;
 
 use super::types::gossip_status;
-use crate::error::Code;
+use crate::error::Status;
 use crate::ffi::support::guard::guard_or;
 use crate::ffi::support::last_error;
 use crate::ffi::support::text::of_table;
@@ -74,13 +74,13 @@ pub const GOSSIP_ERR_REQUEST_FAILED: gossip_status = -30;
 /// Number of statuses. Bindings read all of them to make their own errors.
 #[unsafe(no_mangle)]
 pub extern "C" fn gossip_status_count() -> usize {
-    Code::all().count()
+    Status::ALL.len()
 }
 
 /// The status at an index below gossip_status_count(). 0 past the end; index 0 is GOSSIP_OK.
 #[unsafe(no_mangle)]
 pub extern "C" fn gossip_status_at(index: usize) -> gossip_status {
-    guard_or(GOSSIP_OK, || Code::all().nth(index).map_or(GOSSIP_OK, |s| s.code()))
+    guard_or(GOSSIP_OK, || Status::ALL.get(index).map_or(GOSSIP_OK, |s| s.code()))
 }
 
 /// The name of a status, as "GOSSIP_ERR_TIMEOUT". "GOSSIP_ERR_UNKNOWN" for any other number.
@@ -88,7 +88,7 @@ pub extern "C" fn gossip_status_at(index: usize) -> gossip_status {
 #[unsafe(no_mangle)]
 pub extern "C" fn gossip_status_name(status: gossip_status) -> *const c_char {
     guard_or(c"".as_ptr(), || {
-        of_table(Some(Code::from_code(status).map_or(c"GOSSIP_ERR_UNKNOWN", Code::c_name)))
+        of_table(Some(Status::from_code(status).map_or(c"GOSSIP_ERR_UNKNOWN", Status::c_name)))
     })
 }
 
@@ -96,13 +96,15 @@ pub extern "C" fn gossip_status_name(status: gossip_status) -> *const c_char {
 #[unsafe(no_mangle)]
 pub extern "C" fn gossip_status_text(status: gossip_status) -> *const c_char {
     let unknown = c"This version of the library does not know the status.";
-    guard_or(c"".as_ptr(), || of_table(Some(Code::from_code(status).map_or(unknown, Code::c_text))))
+    guard_or(c"".as_ptr(), || {
+        of_table(Some(Status::from_code(status).map_or(unknown, Status::c_text)))
+    })
 }
 
 /// 1 if the same call may succeed later without a change by the caller, otherwise 0.
 #[unsafe(no_mangle)]
 pub extern "C" fn gossip_status_can_retry(status: gossip_status) -> i32 {
-    guard_or(0, || Code::from_code(status).is_some_and(Code::can_retry).into())
+    guard_or(0, || Status::from_code(status).is_some_and(Status::can_retry).into())
 }
 
 /// The error message of this thread's last failed call, whether or not that function has an errbuf.

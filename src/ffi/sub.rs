@@ -89,8 +89,8 @@ unsafe fn filter(
     key_len: usize,
     flags: u32,
 ) -> Result<Filter> {
-    // CONSENSUS passes, although only watches report it: released programs request it here.
-    if kinds & (kind::HELD | kind::ASKED) != 0 {
+    // The masks GOSSIP_EVENTS_NODE and GOSSIP_EVENTS_ALL have the bit of CONSENSUS too.
+    if kinds & (kind::HELD | kind::ASKED) != 0 || kinds & kind::NODE == kind::CONSENSUS {
         let text = "consensus and delivery events come only from their own watch; subscribe to \
                     that watch instead";
         return Err(invalid(text));
@@ -125,27 +125,6 @@ unsafe fn filter(
         ..Filter::default()
     };
     filter.check().map(|()| filter)
-}
-
-/// Checks the arguments that name events or entries, as in gossip_subscribe, without a node: errbuf
-/// says which of them is wrong. For calls without an errbuf, after they have failed.
-///
-/// GOSSIP_ERR_INVALID_ARGUMENT, GOSSIP_ERR_INVALID_KEY.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn gossip_filter_check(
-    kinds: u32,
-    member: *const c_char,
-    key: *const c_char,
-    key_len: usize,
-    flags: u32,
-    errbuf: *mut c_char,
-    errbuf_len: usize,
-) -> gossip_status {
-    // SAFETY: the caller passes texts as their lengths say or with a NUL, or NULL, and an errbuf
-    // with room for errbuf_len bytes, or NULL.
-    unsafe {
-        guard_err(errbuf, errbuf_len, || filter(kinds, member, key, key_len, flags).map(drop))
-    }
 }
 
 /// Subscribes a callback to events of a node.
@@ -372,11 +351,7 @@ fn end(id: u64, wait: bool) -> Result<()> {
     let sub = handle::get::<SubObject>(id)?;
     let ended = handle::get::<NodeObject>(sub.node).and_then(|object| {
         // A subscription with a queue has no callback to wait for.
-        if wait && sub.queue == 0 {
-            object.node.unsubscribe(id)
-        } else {
-            object.node.unsubscribe_nowait(id)
-        }
+        object.node.end_subscription(id, wait && sub.queue == 0)
     });
     let is_over = |error: &Error| matches!(error.status(), Status::Closed | Status::NotFound);
     if sub.queue != 0 && ended.as_ref().err().is_none_or(is_over) {

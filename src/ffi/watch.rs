@@ -273,8 +273,8 @@ pub unsafe extern "C" fn gossip_watch_held(
 ///   gossip_entries_free.
 ///
 /// GOSSIP_ERR_TIMEOUT: errbuf names the members that disagree, lack the key, or are not proven to
-/// hold the entry. For gossip_watch_node it has the text of gossip_wait_explain, with the watch's
-/// age. With a timeout_ms of 0 you learn the present state. At once: GOSSIP_ERR_LEFT,
+/// hold the entry. For gossip_watch_node it names what is missing, and what the seeds
+/// answer. With a timeout_ms of 0 you learn the present state. At once: GOSSIP_ERR_LEFT,
 /// GOSSIP_ERR_BANNED or GOSSIP_ERR_FAILED if the node is in that state, GOSSIP_ERR_NOT_FOUND (a
 /// member that must hold the entry is unknown, banned or has left), GOSSIP_ERR_LIMIT (the cluster
 /// is larger than topology_members), GOSSIP_ERR_WOULD_DEADLOCK (in a callback of the node, if other

@@ -21,10 +21,8 @@ pub struct JobOptions {
     pub watchdog: Option<Duration>,
     /// See [`JobOptions::once()`].
     pub once: bool,
-    /// See [`JobOptions::retry()`].
+    /// See [`JobOptions::retry()`] and [`JobOptions::no_retry()`].
     pub retry: bool,
-    /// See [`JobOptions::no_retry()`].
-    pub no_retry: bool,
 }
 
 impl Default for JobOptions {
@@ -35,12 +33,12 @@ impl Default for JobOptions {
 
 impl From<LeaderOptions> for JobOptions {
     fn from(election: LeaderOptions) -> JobOptions {
-        JobOptions { election, watchdog: None, once: false, retry: false, no_retry: false }
+        JobOptions { election, watchdog: None, once: false, retry: true }
     }
 }
 
 impl JobOptions {
-    /// The automatic quorum, a lease of 3 s, and no watchdog.
+    /// The automatic quorum, a lease of 3 s, retries, and no watchdog.
     pub fn new() -> JobOptions {
         JobOptions::default()
     }
@@ -66,16 +64,15 @@ impl JobOptions {
 
     /// Keeps the job running when its work fails or panics. The node logs the failure, releases the
     /// lease, and campaigns again after a backoff of 1 s that doubles up to 30 s. A try-acquire
-    /// ignores this option. Level 2 of [`defaults`](crate::Config::defaults()) turns it on.
+    /// ignores this option. It is the default.
     pub fn retry(mut self) -> JobOptions {
-        (self.retry, self.no_retry) = (true, false);
+        self.retry = true;
         self
     }
 
-    /// Ends the job when its work fails, whatever the level of
-    /// [`defaults`](crate::Config::defaults()).
+    /// Ends the job when its work fails.
     pub fn no_retry(mut self) -> JobOptions {
-        (self.retry, self.no_retry) = (false, true);
+        self.retry = false;
         self
     }
 

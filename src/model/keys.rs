@@ -159,7 +159,7 @@ pub const SERVICE_STATE_PREFIX: &str = "cluster:service/";
 pub const SCHEDULE_PREFIX: &str = "cluster:schedule/";
 
 /// The prefix of the shared values that record the runs of schedules. It must not be reserved,
-/// because older releases refuse a shared-values file that has a reserved key.
+/// because a shared-values file that has a reserved key is invalid.
 pub const SCHEDULE_RECORD_PREFIX: &str = "schedule:";
 
 /// The prefix of the keys that hold the last failure of a leader job. It is as long as

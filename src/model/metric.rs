@@ -53,8 +53,8 @@ impl Family {
 pub(crate) enum Place {
     /// Under its own name, without labels.
     Own,
-    /// The same, and its microseconds also under this name in seconds, which Prometheus prefers.
-    AlsoInSeconds(&'static str),
+    /// Its microseconds under this name in seconds, which Prometheus prefers.
+    InSeconds(&'static str),
     /// In a family, with this value of its label.
     In(&'static Family, &'static str),
     /// Not at all, because another series has the same information.

@@ -3,7 +3,7 @@
 /// How far a member has come in joining its cluster.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub enum JoinStage {
-    /// It has the cluster's state. Members of releases that state no stage count as synced too.
+    /// It has the cluster's state.
     #[default]
     Synced,
     /// It is not synced, but has shared values from an earlier run, so it bootstraps first.

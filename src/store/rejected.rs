@@ -5,7 +5,6 @@
 
 use std::collections::BTreeMap;
 
-use crate::config::defaults::Behavior;
 use crate::error::{Result, Status, shown};
 use crate::lock::Mutex;
 use crate::model::event::Level;
@@ -62,11 +61,9 @@ impl Store {
         Ok(Some(warning))
     }
 
-    /// A shared value as the boolean or number that its text spells, if the level allows that.
+    /// A shared value as the boolean or number that its text spells.
     pub(crate) fn parse_shared(&self, view: &EntryView) -> Option<EntryView> {
-        let parsed = Plain::Text(view.text()?).parsed();
-        let (type_url, value) =
-            encode(parsed.filter(|_| self.settings().has(Behavior::ParsedText))?);
+        let (type_url, value) = encode(Plain::Text(view.text()?).parsed()?);
         let stored = view.entry.head();
         let head =
             EntryHead { life: stored.life.clone(), type_url: self.type_url(type_url), ..*stored };

@@ -7,7 +7,6 @@ use std::ptr::{null, null_mut};
 use std::sync::atomic::{AtomicI32, AtomicU64, AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
-use cluster_gossip::error::Code;
 use cluster_gossip::error::Status;
 use cluster_gossip::error::Status::*;
 use cluster_gossip::ffi::bytes::*;
@@ -105,10 +104,10 @@ fn until(what: &str, mut holds: impl FnMut() -> bool) {
 fn tables_walked_by_index_give_every_row() {
     // SAFETY: see the top.
     unsafe {
-        assert_eq!(gossip_status_count(), Code::all().count());
+        assert_eq!(gossip_status_count(), Status::ALL.len());
         for i in 0..gossip_status_count() {
             let status = gossip_status_at(i);
-            let known = Code::from_code(status).expect("a status");
+            let known = Status::from_code(status).expect("a status");
             assert_eq!(CStr::from_ptr(gossip_status_name(status)), known.c_name());
             assert_eq!(CStr::from_ptr(gossip_status_text(status)), known.c_text());
             assert_eq!(gossip_status_can_retry(status) == 1, known.can_retry());
@@ -236,30 +235,35 @@ fn failed_open_explains_itself_and_returns_no_id() {
     assert_eq!(node.id, 77, "written on failure");
 }
 
-#[test]
-fn checks_name_the_wrong_argument() {
-    let mut errbuf = [0 as c_char; GOSSIP_ERRBUF];
-    let (buffer, len) = (errbuf.as_mut_ptr(), errbuf.len());
-    let (all, key) = (GOSSIP_EVENTS_ALL, c"k".as_ptr());
+/// The status and the message of a subscription on a new node.
+fn try_subscribe(kinds: u32, member: &CStr, key_len: usize, flags: u32) -> (i32, String) {
+    let (node, mut queue, mut sub) = (node(), gossip_queue { id: 0 }, gossip_sub { id: 0 });
+    let (member, key) = (member.as_ptr(), c"k".as_ptr());
     // SAFETY: see the top.
     unsafe {
-        let mut index = 0;
-        ok(gossip_setting_find(c"seeds".as_ptr(), &mut index, buffer, len));
-        assert_eq!(CStr::from_ptr(gossip_setting_name(index)), c"seeds");
-        is(gossip_setting_find(c"fanout".as_ptr(), &mut index, buffer, len), UnknownSetting);
-        assert!(message(&errbuf).contains("gossip_fanout"), "{}", message(&errbuf));
-        ok(gossip_filter_check(all, null(), null(), 0, 0, buffer, len));
-        ok(gossip_filter_check(all, c"m".as_ptr(), key, 1, GOSSIP_SUB_PREFIX, buffer, len));
-        for (what, member, key_len, flags, status, words) in [
-            (0, null(), 1, 0, InvalidArgument, "no event kind"),
-            (0x4000_0000, null(), 1, 0, InvalidArgument, "0x40000000"),
-            (all, c"".as_ptr(), 1, 0, InvalidArgument, "member id"),
-            (all, null(), 0, 0, InvalidKey, "key is empty"),
-            (all, null(), 1, 64, InvalidArgument, "flags"),
-        ] {
-            is(gossip_filter_check(what, member, key, key_len, flags, buffer, len), status);
-            assert!(message(&errbuf).contains(words), "{}", message(&errbuf));
-        }
+        ok(gossip_queue_new(0, &mut queue));
+        let status =
+            gossip_subscribe_queue(node, kinds, member, key, key_len, flags, queue, 0, &mut sub);
+        let text = CStr::from_ptr(gossip_last_error(status)).to_string_lossy().into_owned();
+        ok(gossip_close(node));
+        ok(gossip_queue_free(queue));
+        (status, text)
+    }
+}
+
+#[test]
+fn refused_subscription_names_the_wrong_argument() {
+    let all = GOSSIP_EVENTS_ALL;
+    for (kinds, member, key_len, flags, expected, words) in [
+        (0, c"m", 1, 0, InvalidArgument, "no event kind"),
+        (0x4000_0000, c"m", 1, 0, InvalidArgument, "0x40000000"),
+        (all, c"", 1, 0, InvalidArgument, "member id"),
+        (all, c"m", 0, 0, InvalidKey, "key is empty"),
+        (all, c"m", 1, 64, InvalidArgument, "flags"),
+    ] {
+        let (status, text) = try_subscribe(kinds, member, key_len, flags);
+        is(status, expected);
+        assert!(text.contains(words), "{text}");
     }
 }
 
@@ -719,7 +723,8 @@ fn tables_of_a_node_have_what_its_json_has() {
         assert!(rows(table).contains(&("members_present".into(), "".into(), 1)));
         ok(gossip_metrics_series(node, &mut table));
         let count = ("cluster_gossip_rtt_seconds_count", "cluster_gossip_rtt_seconds");
-        assert!(rows(table).contains(&(count.0.into(), count.1.into(), 0)));
+        // Its only label is `worker`.
+        assert!(rows(table).contains(&(count.0.into(), count.1.into(), 1)));
         ok(gossip_close(node));
         is(gossip_metrics_series(node, &mut table), Closed);
         is(gossip_bans_get(node, &mut table), Closed);
@@ -848,12 +853,13 @@ fn queue_gives_events_then_reason_of_its_end() {
         ok(gossip_queue_take(queue, 10, -1, &mut batch));
         let event = gossip_events_at(batch, 0);
         assert_eq!((gossip_events_len(batch), gossip_event_conflated(event)), (1, 5));
+        let seq = gossip_entry_seq(gossip_event_entry(event));
         ok(gossip_unsubscribe(sub));
         is(gossip_unsubscribe(sub), Closed);
         ok(gossip_close(node));
         ok(gossip_queue_free(queue));
         // The batch stays valid without its queue and its node.
-        assert_eq!(gossip_entry_seq(gossip_event_entry(event)), 6);
+        assert!(seq > 5 && gossip_entry_seq(gossip_event_entry(event)) == seq);
         gossip_events_free(batch);
         is(gossip_queue_take(queue, 1, 0, &mut batch), Closed);
         is(gossip_queue_free(queue), Closed);
@@ -1021,18 +1027,17 @@ fn failed_subscribe_leaves_user_pointer_alone() {
 }
 
 #[test]
-fn masks_may_have_consensus_but_no_other_kind_of_a_watch() {
+fn kinds_of_a_watch_are_refused_except_within_a_mask() {
     let all = GOSSIP_EVENTS_ALL;
     for (kinds, is_refused) in [
         (all, false),
         (all & !GOSSIP_EVENT_TOPOLOGY, false),
-        (GOSSIP_EVENT_CONSENSUS, false),
-        (GOSSIP_EVENT_CONSENSUS | GOSSIP_EVENT_ENTRY_CHANGED, false),
+        (GOSSIP_EVENT_CONSENSUS, true),
+        (GOSSIP_EVENT_CONSENSUS | GOSSIP_EVENT_ENTRY_CHANGED, true),
         (GOSSIP_EVENT_HELD, true),
         (GOSSIP_EVENT_ASKED | all, true),
     ] {
-        // SAFETY: NULL stands for no text.
-        let status = unsafe { gossip_filter_check(kinds, null(), null(), 0, 0, null_mut(), 0) };
+        let (status, _) = try_subscribe(kinds, c"m", 1, 0);
         is(status, if is_refused { InvalidArgument } else { Status::Ok });
     }
 }

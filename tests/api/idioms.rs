@@ -103,7 +103,10 @@ fn errors_have_the_cause_of_the_system() {
         kind
     };
     assert_eq!(cause(Config::new().bind(node.address().unwrap())), io::ErrorKind::AddrInUse);
-    assert_eq!(cause(Config::new().keys_file("no/such/file")), io::ErrorKind::NotFound);
+    assert_eq!(
+        cause(Config::new().bind("127.0.0.1:0").keys_file("no/such/file")),
+        io::ErrorKind::NotFound
+    );
     assert!(node.set("", 1).unwrap_err().source().is_none());
 }
 

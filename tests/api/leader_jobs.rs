@@ -52,7 +52,7 @@ fn winner(jobs: &[LeaderJob]) -> (usize, Duration) {
 #[test]
 fn job_campaigns_again_until_its_work_fails_as_the_leader() {
     let ([node], mut terms) = (cluster(), Vec::new());
-    let result = node.run_as_leader("job", unvoted(), |lead| {
+    let result = node.run_as_leader("job", unvoted().no_retry(), |lead| {
         terms.push(lead.term());
         if terms.len() < 3 { Ok(()) } else { Err(Box::<dyn std::error::Error>::from("broken")) }
     });
@@ -76,7 +76,7 @@ fn until_published(node: &Node, text: &str) {
 fn job_that_a_failure_has_ended_is_reported_until_it_starts_again() {
     let [node] = cluster();
     let fail = |_: Lead<'_>| Err(Box::<dyn std::error::Error>::from("database\nis down"));
-    node.run_as_leader("job", unvoted(), fail).unwrap_err();
+    node.run_as_leader("job", unvoted().no_retry(), fail).unwrap_err();
     assert_eq!([metric(&node, "job_failures"), metric(&node, "jobs_ended")], [1, 1]);
     until_published(&node, "no longer runs the job: database is down");
     let _job = node.leader_job("job", unvoted()).unwrap();
@@ -86,7 +86,7 @@ fn job_that_a_failure_has_ended_is_reported_until_it_starts_again() {
 #[test]
 fn retried_job_survives_a_panic_and_an_error_while_it_stops() {
     let [node] = cluster();
-    let job = node.leader_job("job", unvoted().retry()).unwrap();
+    let job = node.leader_job("job", unvoted()).unwrap();
     let mut runs = 0;
     let result = job.run(|_| {
         runs += 1;
@@ -108,17 +108,17 @@ async fn retried_async_job_survives_a_panic() {
         assert!(runs > 1, "on purpose");
         node.leave_nowait()
     };
-    node.run_as_leader_async("job", unvoted().retry(), work).await.unwrap();
+    node.run_as_leader_async("job", unvoted(), work).await.unwrap();
     assert_eq!(runs, 2);
 }
 
 #[test]
 fn node_that_backs_off_hands_the_job_over() {
     let [a, b] = cluster();
-    let first = a.leader_job("job", unvoted().retry()).unwrap();
+    let first = a.leader_job("job", unvoted()).unwrap();
     let lead = term(&first);
     until_leader_is(&b, &a);
-    let second = b.leader_job("job", unvoted().retry()).unwrap();
+    let second = b.leader_job("job", unvoted()).unwrap();
     // Reaches the longest backoff, so that it cannot end during the test.
     assert!((0..6).all(|_| first.report_failure(lead, "broken")));
     assert_eq!(first.next_term(NOW).unwrap_err().kind(), ErrorKind::Timeout);
@@ -142,7 +142,8 @@ fn work_that_keeps_returning_immediately_causes_a_warning() {
 #[test]
 fn failure_after_a_lost_term_does_not_end_the_job() {
     let ([node], mut runs) = (cluster(), 0);
-    let job = node.leader_job("job", unvoted().watchdog(Duration::from_millis(50))).unwrap();
+    let job =
+        node.leader_job("job", unvoted().no_retry().watchdog(Duration::from_millis(50))).unwrap();
     let result = job.run(|lead| {
         runs += 1;
         assert!(lead.wait_end(WAIT));

@@ -7,7 +7,6 @@ mod drain;
 mod edge_cases;
 mod ffi;
 mod flush;
-mod former;
 mod hosts;
 mod idioms;
 mod leader_jobs;
@@ -22,7 +21,6 @@ mod notify;
 mod owners;
 #[cfg(target_os = "linux")]
 mod process;
-mod released;
 mod roster;
 mod schedules;
 mod sealed;

@@ -32,6 +32,13 @@ pub(crate) fn open(settings: &[(&str, &str)]) -> Node {
     Node::open(&config(settings)).unwrap()
 }
 
+/// The node's metrics for Prometheus, without the label that every series has.
+pub(crate) fn series(node: &Node) -> String {
+    let label = format!("worker=\"{}\"", node.address().unwrap().port());
+    let text = node.metrics().unwrap().to_string();
+    text.replace(&format!(",{label}"), "").replace(&format!("{{{label}}}"), "")
+}
+
 pub(crate) fn until(what: &str, mut holds: impl FnMut() -> bool) {
     let start = Instant::now();
     while !holds() {
@@ -189,6 +196,7 @@ fn nodes_join_over_ipv6_and_dual_stack() {
     let b = open(&[
         ("cluster", "six"),
         ("bind", "[::]:0"),
+        ("seal", "off"),
         ("seeds", &a.address().unwrap().to_string()),
     ]);
     b.wait_for_members(2, Some(LONG)).unwrap();
@@ -200,6 +208,7 @@ fn nodes_join_over_ipv6_and_dual_stack() {
     let d = open(&[
         ("cluster", "four"),
         ("bind", "[::]:0"),
+        ("seal", "off"),
         ("seeds", &c.address().unwrap().to_string()),
     ]);
     assert_eq!(d.address().unwrap().ip().to_string(), "127.0.0.1");
@@ -215,7 +224,7 @@ fn seed_given_by_name_is_resolved() {
     let a = open(&[("cluster", "name")]);
     let seed = format!("localhost:{}", a.address().unwrap().port());
     // A node that is bound to a wildcard address announces the address that fits its seeds.
-    let b = open(&[("cluster", "name"), ("bind", "0.0.0.0:0"), ("seeds", &seed)]);
+    let b = open(&[("cluster", "name"), ("bind", "0.0.0.0:0"), ("seal", "off"), ("seeds", &seed)]);
     b.wait_for_members(2, Some(LONG)).unwrap();
     until("it is known by loopback", || b.address().unwrap().ip().is_loopback());
     until("the other has its address", || {
@@ -347,8 +356,12 @@ fn open_on_taken_port_or_bad_settings_explains_itself() {
     let error = Node::open(&config(&[("bind", &address)])).unwrap_err();
     assert_eq!(error.kind(), ErrorKind::Bind);
     assert!(error.message().contains(&address), "{error}");
-    let error =
-        Node::open(&config(&[("bind", "0.0.0.0:0"), ("seeds", "[2001:db8::1]:1")])).unwrap_err();
+    let error = Node::open(&config(&[
+        ("bind", "0.0.0.0:0"),
+        ("seal", "off"),
+        ("seeds", "[2001:db8::1]:1"),
+    ]))
+    .unwrap_err();
     assert_eq!(error.kind(), ErrorKind::Advertise);
     let error = Node::open(&config(&[("join_retry", "10s")])).unwrap_err();
     assert_eq!(error.kind(), ErrorKind::BadSetting);
@@ -409,7 +422,7 @@ fn node_describes_itself_as_page_metrics_and_snapshot() {
         figure(a, "udp_received_packets") > 0 && figure(a, "udp_sent_bytes") > 0
     });
     assert_eq!(figure(a, "members_present"), 2);
-    let text = a.metrics().unwrap().to_string();
+    let text = series(a);
     for line in text.lines().filter(|line| !line.starts_with("# ")) {
         let (name, number) = line.rsplit_once(' ').unwrap();
         let is_good = name.starts_with("cluster_gossip_") && number.parse::<f64>().is_ok();
@@ -441,7 +454,7 @@ fn queue_age_counts_changes_but_no_initial_entries() {
     let age = || node.get_own("new").unwrap().unwrap().age();
     until("the event has waited", || age() > Duration::from_millis(30));
     assert!(changes.next_timeout(LONG).is_some());
-    let text = node.metrics().unwrap().to_string();
+    let text = series(&node);
     for line in ["queue_age_seconds_count 1\n", "queue_age_seconds_bucket{le=\"0.01\"} 0\n"] {
         assert!(text.contains(line), "{line} in\n{text}");
     }
@@ -791,7 +804,7 @@ fn unknown_name_to_advertise_leaves_the_bound_address() {
 #[test]
 fn every_form_of_bind_opens() {
     for bind in [":0", "127.0.0.1", "0.0.0.0", "localhost:0", "localhost"] {
-        let node = open(&[("bind", bind)]);
+        let node = open(&[("bind", bind), ("seal", "off")]);
         assert_ne!(node.address().unwrap().port(), 0, "{bind}");
     }
     for bind in ["127.255.255.255:0", "no-such-host.invalid:0"] {

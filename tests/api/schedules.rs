@@ -21,7 +21,7 @@ fn bad_expression_or_time_zone_fails_at_the_call() {
 
 #[test]
 fn failed_run_is_retried_and_a_running_slot_outlasts_the_shutdown() {
-    let node = open(&[("defaults", "2")]);
+    let node = open(&[]);
     let ((started, starts), (finish, results)) = (channel(), channel());
     let job = node.schedule("job", "1s", ScheduleOptions::new(), move |run| {
         started.send(run.slot).unwrap();
@@ -59,7 +59,9 @@ fn run_that_exceeds_its_timeout_is_told_to_stop_and_counts_as_failed() {
     assert!(status.last_success.is_none() && status.last_failure.unwrap().1.contains("timeout"));
     let metrics = node.metrics().unwrap();
     assert_eq!(metrics.get("schedules_failing"), Some(1));
-    assert!(metrics.to_string().contains("cluster_gossip_schedule_failing{schedule=\"job\"} 1"));
+    assert!(
+        crate::node::series(&node).contains("cluster_gossip_schedule_failing{schedule=\"job\"} 1")
+    );
 }
 
 #[tokio::test]

@@ -138,7 +138,7 @@ fn no_output_of_a_sealed_node_shows_a_key() {
     let refused = a.reconfigure("keys", &keys[1]).unwrap_err();
     let (members, metrics) = (a.members().unwrap(), a.metrics().unwrap());
     let mut output = format!("{config:#?} {a:?} {changes:?} {refused:?} {members:?} {metrics:?}");
-    output += &format!("{:?} {:?} {metrics}", *members[0], config.settings());
+    output += &format!("{:?} {:?} {metrics}", members[0], config.settings());
     output += &to_string(&(&config, &members, &metrics, &refused)).unwrap();
     output += &[a.describe().unwrap(), a.setting("keys").unwrap()].concat();
     output += &String::from_utf8_lossy(&a.snapshot().unwrap());

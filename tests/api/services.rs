@@ -80,7 +80,7 @@ fn failing_endpoints_are_offered_only_while_none_is_healthy() {
     until_endpoints(&client, &["a", "b"]);
     assert_eq!(client.get("service:web").unwrap().len(), 0);
     assert!(client.services().unwrap()["web"][0].reason.contains("no database"));
-    let metrics = client.metrics().unwrap().to_string();
+    let metrics = crate::node::series(&client);
     assert!(metrics.contains(r#"{service_name="web",state="failing"} 2"#), "{metrics}");
 
     second_is_up.store(true, Ordering::SeqCst);

@@ -10,7 +10,7 @@ add(room, ID) and remove(room, ID) change any client's rooms. Clients hear "gap"
 `APP fail` says 100 numbered texts of 100 kB, and ends with an unhandled exception.
 
 The applications of recipes.py can also follow the manual's recipe. CHAT_BACKPLANE selects it:
-"recipe" for level 2, "ordered" for the level 1 recipe in Python, or the URL of a Redis server.
+"recipe", or the URL of a Redis server.
 In these applications, post(room, text) starts a `say` without waiting for it, and count() says the
 number of live servers to the caller.
 

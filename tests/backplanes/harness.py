@@ -14,6 +14,7 @@ from clients import TIMEOUT, Client
 from lab import FAR, NEAR, Process
 
 SEEDS = f"{NEAR},{FAR}"
+SECRET = os.urandom(24).hex()
 
 
 class Worker(Process):
@@ -36,7 +37,7 @@ class Worker(Process):
 
 
 class Service(ExitStack):
-    """Sets only the cluster name, so the adapters run with their default settings."""
+    """Sets only the cluster name, and the secret that seeds need. All else has its default."""
 
     def __init__(self, adapter: Adapter, folder: Path) -> None:
         super().__init__()
@@ -45,6 +46,8 @@ class Service(ExitStack):
 
     def run(self, *arguments: str, **settings: str) -> Worker:
         command = [*self.adapter.command, *arguments]
+        if "seeds" in settings:
+            settings.setdefault("secret", SECRET)
         worker = Worker(command, {"cluster": self.cluster, **settings}, next(self._logs))
         self.callback(lambda: print(f"--- {worker.name}\n{worker.log()}"))
         return self.enter_context(worker)

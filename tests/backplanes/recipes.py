@@ -27,8 +27,6 @@ from checkout import build, missing_history
 RECIPES = ("channels", "python-socketio-asyncio", "node-socketio", "signalr")
 # SignalR's Redis backplane is a NuGet package, and the tests build without NuGet.
 WITH_REDIS = RECIPES[:3]
-# The last release without levels of defaults.
-RELEASE = "d1392bd"
 # Seconds after which a message or a gap that has not arrived counts as missing.
 PATIENCE = 20
 
@@ -47,10 +45,10 @@ def eventually(probe: Callable[[], object]) -> bool:
 
 
 def released_command(name: str) -> list[str | Path]:
-    """Builds RELEASE if necessary, and returns a command that runs its recipe with its packages."""
-    if reason := missing_history(RELEASE):
+    """Builds the current release if necessary, and returns a command that runs its recipe."""
+    if reason := missing_history():
         raise UnavailableError(reason)
-    release = build(RELEASE)
+    release = build()
     (release.root / "build").mkdir(exist_ok=True)
     with suppress(FileExistsError):
         (release.root / "build/dotnet").symlink_to(ROOT / "build/dotnet")
@@ -59,12 +57,9 @@ def released_command(name: str) -> list[str | Path]:
         script = release.root / "bindings/csharp/build.sh"
         subprocess.run(["flock", release.root / "build", script, "signalr"], check=True)
     *interpreter, program = ADAPTERS[name].command
-    # These programs find their packages by their own location. The release's Python applications
-    # are not used, because they lack the recipe's startup and shutdown hooks.
-    if name in ("node-socketio", "signalr"):
-        program = release.root / Path(program).relative_to(ROOT)
-    variables = [f"CLUSTER_GOSSIP_LIBRARY={release.library}", "CHAT_BACKPLANE=ordered"]
-    variables += [f"PYTHONPATH={release.root}/bindings/python/src", "Call=named"]
+    program = release.root / Path(program).relative_to(ROOT)
+    variables = [f"CLUSTER_GOSSIP_LIBRARY={release.library}"]
+    variables += [f"PYTHONPATH={release.root}/bindings/python/src"]
     return ["env", *variables, *interpreter, program]
 
 
@@ -82,8 +77,7 @@ class Site(ExitStack):
         self._logs = (folder / f"process-{number}.log" for number in itertools.count())
         self._secret = os.urandom(24).hex()
         backplane = self._start_redis() if redis else "recipe"
-        variables = [f"CHAT_BACKPLANE={backplane}", f"SECRET_KEY={self._secret}"]
-        self._command = ["env", *variables, *ADAPTERS[name].command]
+        self._variables = [f"CHAT_BACKPLANE={backplane}", f"SECRET_KEY={self._secret}"]
 
     def serve(self, host: int, *, released: bool = False) -> Server:
         """Starts a worker, and connects a client as soon as the worker accepts it."""
@@ -97,8 +91,8 @@ class Site(ExitStack):
         return servers
 
     def run_job(self, host: int, *arguments: str, released: bool = False) -> Worker:
-        # At level 2, a write-only Socket.IO adapter requires a peer by itself.
-        needs_variable = released or self.name in ("channels", "signalr")
+        # A write-only Socket.IO adapter requires a peer by itself.
+        needs_variable = self.name in ("channels", "signalr")
         settings = {"require_peer": "on"} if needs_variable else {}
         return self._run(host, list(arguments), released, **settings)
 
@@ -141,14 +135,12 @@ class Site(ExitStack):
         return Server(host, worker, self.connect(host, worker))
 
     def _run(self, host: int, arguments: list[str], released: bool, **settings: str) -> Worker:
-        command = released_command(self.name) if released else self._command
+        command = released_command(self.name) if released else ADAPTERS[self.name].command
         settings["seeds"] = ",".join(map(self.network.address, self.hosts))
-        # The other recipes pass these settings in code.
-        if released or self.name == "signalr":
+        # The other recipes pass the secret in code.
+        if self.name == "signalr":
             settings["secret"] = self._secret
-        if released:
-            settings["cluster"] = "chat"
-        return self._start(host, [*command, *arguments], settings)
+        return self._start(host, ["env", *self._variables, *command, *arguments], settings)
 
     def _start(self, host: int, command: list[str | Path], settings: dict[str, str]) -> Worker:
         worker = Worker([*self.network.within(host), *command], settings, next(self._logs))

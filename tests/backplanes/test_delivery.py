@@ -54,7 +54,7 @@ def test_two_applications_on_one_host_do_not_mix(service: Service) -> None:
     assert_connected(ours)
 
 
-def test_two_hosts_need_only_seeds(service: Service) -> None:
+def test_two_hosts_need_only_seeds_and_a_secret(service: Service) -> None:
     far_host = service.enter_context(second_host())
     first = service.connect(service.run("serve", seeds=SEEDS))
     with far_host.entered():
@@ -170,7 +170,7 @@ def test_publisher_does_not_wait_for_other_programs(service: Service) -> None:
     service.enter_context(Node(cluster="other", backplane=True))
     service.enter_context(socket.create_server(("127.0.0.1", 4712)))
     service.enter_context(socket.socket(type=socket.SOCK_DGRAM)).bind(("127.0.0.1", 4713))
-    service.publish("all", 1)
+    service.publish("all", 1, require_peer="off")
 
 
 class CreatesFileWhenUnpickled:

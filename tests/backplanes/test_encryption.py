@@ -11,7 +11,7 @@ SECRET = "django-insecure-x$HOME#(a)%AB_C%=$Q1*^@!0123456789"
 def test_job_without_the_secret_delivers_nothing_and_says_why(service: Service) -> None:
     client = service.connect(service.run("serve", secret=SECRET))
 
-    careless = service.run("publish", "all", "3")
+    careless = service.run("publish", "all", "3", require_peer="off")
     assert careless.wait(TIMEOUT) == 0
     assert "probably because it requires encryption" in careless.log()
 
@@ -27,6 +27,6 @@ def test_job_without_the_secret_delivers_nothing_and_says_why(service: Service) 
 
 def test_job_beside_another_application_does_not_warn(service: Service) -> None:
     service.connect(service.run("serve", cluster="other", secret=SECRET))
-    job = service.run("publish", "all", "1")
+    job = service.run("publish", "all", "1", require_peer="off")
     assert job.wait(TIMEOUT) == 0
     assert "reached nobody" not in job.log()

@@ -18,6 +18,8 @@ from lab import FAR, NEAR, isolate, second_host
 from support.waiting import until
 from test_channel_layer import ONE, TWO, assert_empty, run
 
+LINKS = {"cluster": "links", "seal": "off"}
+
 
 class Layers(NamedTuple):
     sender: GossipChannelLayer
@@ -28,9 +30,9 @@ class Layers(NamedTuple):
 def layers() -> Iterator[Layers]:
     """The worker receives on the channel "jobs"."""
     with second_host() as far_host:
-        sender = GossipChannelLayer(cluster="links", bind=f"{NEAR}:0", max_message_buffer=256 << 10)
+        sender = GossipChannelLayer(**LINKS, bind=f"{NEAR}:0", max_message_buffer=256 << 10)
         with sender.get_node() as node:
-            worker = GossipChannelLayer(cluster="links", bind=f"{FAR}:0", seeds=node.address)
+            worker = GossipChannelLayer(**LINKS, bind=f"{FAR}:0", seeds=node.address)
             with far_host.entered():
                 worker_node = worker.get_node()
             with worker_node:
@@ -74,7 +76,7 @@ JOB = """
 import asyncio, subprocess, sys, time
 from cluster_gossip.channels import GossipChannelLayer
 
-layer = GossipChannelLayer(cluster="links", bind=sys.argv[1], seeds=sys.argv[2])
+layer = GossipChannelLayer(cluster="links", seal="off", bind=sys.argv[1], seeds=sys.argv[2])
 node = layer.get_node()
 node.wait_synced()
 subprocess.run(sys.argv[3:], check=True)

@@ -1,4 +1,4 @@
-"""Workers of a release and of the working tree understand each other's messages."""
+"""Workers of the current release and of the working tree understand each other's messages."""
 
 from __future__ import annotations
 
@@ -18,22 +18,17 @@ from cluster_gossip import Node
 from harness import Service, Worker
 from support.waiting import until
 from test_delivery import assert_connected, numbers
-from test_signalr import PLAIN
+from test_signalr import NO_WAITS
 
 sys.path.append(str(ROOT / "tests/compat"))
-from checkout import TODAY, Checkout, build, missing_history, releases_with
-
-# The releases with message_grace, whose adapters also have the extended message formats.
-since_grace = pytest.mark.parametrize(
-    "old", releases_with("gossip_listeners_with_grace"), ids=lambda it: it.name, indirect=True
-)
+from checkout import LEVELS, TODAY, Checkout, build, missing_history
 
 
-@pytest.fixture(scope="module", params=releases_with("gossip_send"), ids=lambda it: it.name)
+@pytest.fixture(scope="module", params=LEVELS, ids="defaults={}".format)
 def old(request: pytest.FixtureRequest) -> Checkout:
-    if reason := missing_history(request.param.name):
+    if reason := missing_history():
         pytest.skip(reason)
-    release = build(request.param.name)
+    release = build()._replace(level=request.param)
     (release.root / "build").mkdir(exist_ok=True)
     for tool in ("dotnet", "node"):
         with suppress(FileExistsError):
@@ -47,6 +42,7 @@ def service_of(
     """Returns a service in the cluster of `like` that runs a command with a version's packages."""
     variables = [f"CLUSTER_GOSSIP_LIBRARY={version.library}"]
     variables += [f"PYTHONPATH={version.root}/bindings/python/src"]
+    variables += [f"CLUSTER_GOSSIP_{key.upper()}={it}" for key, it in version.settings.items()]
     folder.mkdir()
     service = Service(replace(like.adapter, command=["env", *variables, *command]), folder)
     service.cluster = like.cluster
@@ -107,7 +103,6 @@ def test_commands(old: Checkout, name: str, driver: str, tmp_path: Path) -> None
     drive(name, (old, TODAY) if driver == "old" else (TODAY, old), "drive", tmp_path)
 
 
-@since_grace
 @pytest.mark.parametrize("name", ["node-socketio", "python-socketio-threading"])
 @pytest.mark.parametrize("driver", ["old", "new"])
 def test_extended_formats(old: Checkout, name: str, driver: str, tmp_path: Path) -> None:
@@ -125,13 +120,12 @@ def paused_until_dead(worker: Worker, witness: Node, topic: str) -> Iterator[Non
     worker.resume()
 
 
-@since_grace
 @pytest.mark.parametrize("paused", ["old", "new"])
 def test_group_changes_survive_an_outage(service: Service, released: Service, paused: str) -> None:
     sending, pausing = (service, released) if paused == "old" else (released, service)
     is_signalr = service.adapter is ADAPTERS["signalr"]
     # Otherwise SignalR's group changes would return only after the outage.
-    command = ["serve", PLAIN] if is_signalr else ["serve"]
+    command = ["serve", *NO_WAITS] if is_signalr else ["serve"]
     near = sending.connect(sending.run(*command, suspicion_stalled="5s"))
     worker = pausing.run(*command, suspicion_stalled="5s")
     far = pausing.connect(worker)

@@ -1,4 +1,4 @@
-"""With the option `ordered`, a send that has returned precedes the later sends of every worker."""
+"""By default, a send that has returned precedes the later sends of every worker."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ def nodes():
 
 
 def test_busy_layer_delivers_received_messages_before_its_own(nodes) -> None:
-    layer, other = (GossipChannelLayer(node=node, ordered=True) for node in nodes)
+    layer, other = (GossipChannelLayer(node=node) for node in nodes)
 
     async def scenario():
         channel = await layer.new_channel()
@@ -56,8 +56,8 @@ def test_busy_layer_delivers_received_messages_before_its_own(nodes) -> None:
 
 
 def test_busy_manager_delivers_received_events_before_its_own(nodes) -> None:
-    manager = AsyncGossipManager(node=nodes[0], ordered=True)
-    other = GossipManager(node=nodes[1], ordered=True, write_only=True)
+    manager = AsyncGossipManager(node=nodes[0])
+    other = GossipManager(node=nodes[1], write_only=True)
     server = socketio.AsyncServer(async_mode="asgi", client_manager=manager)
     packets = []
 

@@ -9,7 +9,7 @@ import pytest
 from adapters import ADAPTERS
 from clients import TIMEOUT
 from cluster_gossip import Node
-from harness import SEEDS, Service
+from harness import SECRET, SEEDS, Service
 from lab import isolate, second_host
 from support.waiting import until
 from test_delivery import assert_connected, numbers
@@ -22,7 +22,7 @@ class Site:
     """A worker and its client on each of two hosts."""
 
     def __init__(self, service: Service, **settings: str) -> None:
-        settings = {"seeds": SEEDS, "suspicion_stalled": "5s", **settings}
+        settings = {"seeds": SEEDS, "secret": SECRET, "suspicion_stalled": "5s", **settings}
         self._topic = service.adapter.topic
         far_host = service.enter_context(second_host())
         self.near = service.connect(service.run("serve", **settings))

@@ -47,8 +47,8 @@ def test_write_only_manager_reaches_a_server_in_the_same_process() -> None:
     until("the listener has ended with its node", lambda: not manager.thread.is_alive())
 
 
-def test_write_only_manager_at_level_2_uses_the_node_of_a_server() -> None:
-    settings = {"defaults": 2, "cluster": "one-node", "bind": "127.0.0.1:0"}
+def test_write_only_manager_uses_the_node_of_a_server() -> None:
+    settings = {"cluster": "one-node", "bind": "127.0.0.1:0"}
     with GossipManager(**settings).get_node() as node:
         assert GossipManager(**settings, write_only=True).get_node() is node
     with GossipManager(**settings, write_only=True).get_node() as node:

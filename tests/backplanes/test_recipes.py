@@ -1,4 +1,4 @@
-"""The level 2 recipes on three hosts. `make bench-incidents` measures the same incidents."""
+"""The recipes on three hosts. `make bench-incidents` measures the same incidents."""
 
 from __future__ import annotations
 

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import os
 import socket
 import subprocess
 import time
@@ -13,14 +12,14 @@ from pathlib import Path
 import pytest
 from adapters import NODE
 from clients import TIMEOUT
-from harness import SEEDS, Service, Worker
+from harness import SECRET, SEEDS, Service, Worker
 from lab import FAR, isolate, second_host
 from support.waiting import until
 
 pytestmark = pytest.mark.parametrize("service", ["signalr"], indirect=True)
 
-# AddClusterGossip instead of AddClusterGossipBackplane.
-PLAIN = "--Call=plain"
+# Neither sends nor group changes wait for other servers.
+NO_WAITS = ("--Backplane:OrderedSends=false", "--Backplane:WaitForUnreachableServers=false")
 
 
 def connect_stuck_client(service: Service, worker: Worker) -> None:
@@ -87,9 +86,9 @@ class Incident:
         assert clients.wait(TIMEOUT) == 0
 
 
-@pytest.mark.parametrize("call", [PLAIN, "--Call=named"])
-def test_official_client(service: Service, call: str) -> None:
-    workers = [service.run("serve", call, suspicion_stalled="1h") for _ in range(3)]
+@pytest.mark.parametrize("options", [NO_WAITS, ("--Call=named",)], ids=["no-waits", "named"])
+def test_official_client(service: Service, options: tuple[str, ...]) -> None:
+    workers = [service.run("serve", *options, suspicion_stalled="1h") for _ in range(3)]
     servers = json.dumps([{"port": worker.port, "pid": worker.pid} for worker in workers])
     cases = Path(__file__).with_name("signalr_cases.mjs")
     subprocess.run([*NODE, cases, servers], check=True, timeout=3 * TIMEOUT)
@@ -104,8 +103,8 @@ def test_missing_cluster_name_fails_the_start(service: Service) -> None:
 
 
 def test_client_that_stops_reading_is_closed_and_blocks_nobody(service: Service) -> None:
-    first = service.run("serve", PLAIN)
-    second = service.run("serve", PLAIN)
+    first = service.run("serve", *NO_WAITS)
+    second = service.run("serve", *NO_WAITS, f"--Backplane:MaxClientBacklog={32 << 20}")
     sender, reader = service.connect(first), service.connect(second)
     connect_stuck_client(service, second)
     for number in range(50):
@@ -123,21 +122,20 @@ def test_no_message_group_change_or_result_is_lost(
 
 
 def test_group_change_that_does_not_wait_is_queued(service: Service) -> None:
-    Incident(service, PLAIN).run("changesAreQueued")
+    Incident(service, *NO_WAITS).run("changesAreQueued")
 
 
 def test_outage_beyond_the_grace_fails_calls_and_gives_a_gap(service: Service) -> None:
     Incident(service, message_grace="2s").run("lossIsReported")
 
 
-def test_client_result_at_level_2_survives_a_gap_but_not_a_departure(service: Service) -> None:
-    incident = Incident(service, defaults="2", secret=os.urandom(24).hex())
-    incident.run("resultsEndOnlyWithTheirServer")
+def test_client_result_survives_a_gap_but_not_a_departure(service: Service) -> None:
+    Incident(service).run("resultsEndOnlyWithTheirServer")
 
 
 def test_slow_client_catches_up_or_reconnects(service: Service) -> None:
     limit = f"--Backplane:MaxClientBacklog={10 << 20}"
-    incident = Incident(service, PLAIN, limit, "--WebSockets:CloseTimeout=01:00:00")
+    incident = Incident(service, *NO_WAITS, limit, "--WebSockets:CloseTimeout=01:00:00")
     incident.run("slowClientCatchesUpOrReconnects")
 
 
@@ -155,7 +153,7 @@ def settled_heap_size(client) -> int:
 
 
 def test_backlog_costs_about_a_pointer_per_message_and_client(service: Service) -> None:
-    worker = service.run("serve", PLAIN)
+    worker = service.run("serve", *NO_WAITS)
     sender = service.connect(worker)
     sender.call("tellId")
     sender.call("remove", sender.take()[0], "all")
@@ -193,13 +191,14 @@ def test_returned_send_precedes_the_next_send_of_another_server(service: Service
 
 @pytest.mark.parametrize("order", ["before", "after"])
 def test_application_node_keeps_its_port(service: Service, order: str) -> None:
-    client = service.connect(service.run("serve", "--Call=named", f"--OwnNode={order}"))
-    service.publish("all", 1)
+    worker = service.run("serve", "--Call=named", f"--OwnNode={order}", secret=SECRET)
+    client = service.connect(worker)
+    service.publish("all", 1, secret=SECRET)
     assert client.take() == ["0"]
 
 
 def test_backplane_can_use_the_application_node(service: Service) -> None:
-    client = service.connect(service.run("serve", "--OwnNode=before"))
+    client = service.connect(service.run("serve", "--OwnNode=before", secret=SECRET))
     client.call("say", "all", "hello")
     assert client.take() == ["hello"]
 
@@ -222,7 +221,7 @@ def test_crashing_job_delivers_its_messages_over_a_slow_link(service: Service) -
     client = service.connect(worker)
     far_host.limit_rate(100, burst_kb=64, queue_ms=50)
     with far_host.entered():
-        job = service.run("crash", PLAIN, seeds=SEEDS)
+        job = service.run("crash", *NO_WAITS, seeds=SEEDS)
     assert job.wait(TIMEOUT) != 0
     assert [int(text) for text in client.take(100)] == list(range(100))
     until("the job counts as crashed", lambda: "dead" in worker.log())

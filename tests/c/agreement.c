@@ -78,24 +78,18 @@ TEST(members_agree_disagree_and_agree_again) {
     CHECK_OK(gossip_close(a));
 }
 
-TEST(a_node_accepts_the_kind_consensus_and_reports_none) {
+TEST(a_node_subscription_refuses_the_kinds_of_watches) {
     gossip_node node = open_node("c-kind", "a", NULL);
-    gossip_watch watch = {0};
     gossip_queue queue = {0};
     gossip_sub sub = {0};
     CHECK_STILL();
     CHECK_OK(gossip_queue_new(0, &queue));
-    CHECK_OK(
-        gossip_subscribe_queue(node, GOSSIP_EVENT_CONSENSUS, NULL, NULL, 0, 0, queue, 0, &sub));
+    CHECK_STATUS(
+        gossip_subscribe_queue(node, GOSSIP_EVENT_CONSENSUS, NULL, NULL, 0, 0, queue, 0, &sub),
+        GOSSIP_ERR_INVALID_ARGUMENT);
     CHECK_STATUS(gossip_subscribe_queue(node, GOSSIP_EVENT_HELD, NULL, NULL, 0, 0, queue, 0, &sub),
                  GOSSIP_ERR_INVALID_ARGUMENT);
-    CHECK_OK(gossip_watch_consensus(node, "schema", GOSSIP_NUL, NULL, 0, NULL, &watch, NULL, 0));
-    CHECK_OK(set_text(node, "schema", "1"));
-    CHECK_OK(gossip_watch_wait(watch, 0, PATIENCE_MS, NULL, NULL, 0));
-    CHECK_OK(gossip_watch_free(watch));
     CHECK_OK(gossip_close(node));
-    /* The first event: none has come before it. */
-    CHECK_EQ(take_code(queue, GOSSIP_EVENT_CLOSED), GOSSIP_ERR_CLOSED);
     CHECK_OK(gossip_queue_free(queue));
 }
 
@@ -337,7 +331,7 @@ TEST(a_queue_learns_when_a_condition_of_the_node_holds) {
 
 int main(void) {
     RUN(members_agree_disagree_and_agree_again);
-    RUN(a_node_accepts_the_kind_consensus_and_reports_none);
+    RUN(a_node_subscription_refuses_the_kinds_of_watches);
     RUN(a_program_computes_what_must_agree);
     RUN(a_watch_that_is_freed_during_a_subscribe_ends_it);
     RUN(the_topology_agrees_and_a_tag_narrows_who_counts);

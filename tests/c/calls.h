@@ -51,7 +51,6 @@ static inline void never_called(void *user, const gossip_event *event) { (void)u
     X(gossip_self, OUT_POINTER(gossip_members, gossip_members_free, gossip_self(it, &out)))        \
     X(gossip_wait_for_members, return gossip_wait_for_members(it, 1, 0))                           \
     X(gossip_wait_synced, return gossip_wait_synced(it, 0))                                        \
-    X(gossip_wait_explain, return gossip_wait_explain(it, GOSSIP_WAIT_MEMBERS, 1, -1, NULL, 0))    \
     X(gossip_describe, OUT_POINTER(gossip_bytes, gossip_bytes_free, gossip_describe(it, &out)))    \
     X(gossip_snapshot,                                                                             \
       OUT_POINTER(gossip_bytes, gossip_bytes_free, gossip_snapshot(it, GOSSIP_FORMAT_JSON, &out))) \
@@ -78,13 +77,11 @@ static inline void never_called(void *user, const gossip_event *event) { (void)u
                                                NULL, 0)))                                          \
     X(gossip_journal_get, OUT_POINTER(gossip_entries, gossip_entries_free,                         \
                                       gossip_journal_get(it, "m", "k", 1, 0, 1, &out)))            \
-    X(gossip_journal_delete, return gossip_journal_delete(it, "k", 1, NULL, 0))                    \
     X(gossip_merge, OUT_POINTER(gossip_entries, gossip_entries_free,                               \
                                 gossip_merge(it, "k", 1, GOSSIP_MERGE_MAX, &out)))                 \
     X(gossip_journal_delete_seq, return gossip_journal_delete_seq(it, "k", 1, NULL, NULL, 0))      \
     X(gossip_delete_seq, return gossip_delete_seq(it, "k", 1, NULL, NULL, 0))                      \
     X(gossip_delete, return gossip_delete(it, "k", 1))                                             \
-    X(gossip_delete_with, return gossip_delete_with(it, "k", 1, NULL, 0))                          \
     X(gossip_members_get,                                                                          \
       OUT_POINTER(gossip_members, gossip_members_free, gossip_members_get(it, 0, &out)))           \
     X(gossip_subscribe, OUT_ID(gossip_sub, gossip_subscribe(it, GOSSIP_EVENTS_ALL, NULL, NULL, 0,  \
@@ -99,7 +96,6 @@ static inline void never_called(void *user, const gossip_event *event) { (void)u
     X(gossip_owners, OUT_POINTER(gossip_members, gossip_members_free,                              \
                                  gossip_owners(it, "k", 1, 1, NULL, 0, &out)))                     \
     X(gossip_owns, OUT_NUMBER(size_t, gossip_owns(it, "k", 1, 1, NULL, 0, &out)))                  \
-    X(gossip_owners_check, return gossip_owners_check(it, 1, NULL, 0, NULL, 0))                    \
     X(gossip_owners_subscribe,                                                                     \
       OUT_ID(gossip_sub, gossip_owners_subscribe(it, NULL, never_called, NULL, NULL, &out)))       \
     X(gossip_watch_leader,                                                                         \
@@ -115,7 +111,6 @@ static inline void never_called(void *user, const gossip_event *event) { (void)u
       OUT_POINTER(gossip_table, gossip_table_free, gossip_service_endpoints(it, "s", 1, &out)))    \
     X(gossip_withdraw, return gossip_withdraw(it))                                                 \
     X(gossip_stop_jobs, return gossip_stop_jobs(it, 0))                                            \
-    X(gossip_abandon_leases, return gossip_abandon_leases(it))                                     \
     X(gossip_leader,                                                                               \
       OUT_POINTER(gossip_members, gossip_members_free, gossip_leader(it, "n", 1, &out)))           \
     X(gossip_share,                                                                                \

@@ -61,6 +61,13 @@ static const char *check_skip_reason; /* why the running test is skipped, or NUL
 
 #define CHECK_OK(call) CHECK_STATUS(call, GOSSIP_OK)
 
+/* Checks a failure, and that gossip_last_error has these words for it. */
+#define CHECK_EXPLAINED(call, status, words)                       \
+    do {                                                           \
+        CHECK_STATUS(call, status);                                \
+        CHECK(strstr(gossip_last_error(status), (words)) != NULL); \
+    } while (0)
+
 #define CHECK_TEXT(have, want)                                                        \
     do {                                                                              \
         const char *check_a = (have), *check_b = (want);                              \

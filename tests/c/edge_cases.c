@@ -118,19 +118,25 @@ TEST(edge_cases) {
     CHECK_STATUS(gossip_close(node), GOSSIP_ERR_CLOSED);
 }
 
+static gossip_status set_setting(const char *name) {
+    gossip_config config;
+    gossip_config_new(&config);
+    const gossip_status status = gossip_config_set(config, name, "x", NULL, 0);
+    gossip_config_free(config);
+    return status;
+}
+
 static void *fail_on_another_thread(void *unused) {
-    size_t index = 0;
-    gossip_setting_find("theirs", &index, NULL, 0);
+    set_setting("theirs");
     return unused;
 }
 
 TEST(last_error_belongs_to_its_thread_and_status) {
-    size_t index = 0;
     pthread_t thread;
-    const gossip_status status = gossip_setting_find("mine", &index, NULL, 0);
+    const gossip_status status = set_setting("mine");
     CHECK_EQ(pthread_create(&thread, NULL, fail_on_another_thread, NULL), 0);
     CHECK_EQ(pthread_join(thread, NULL), 0);
-    CHECK_OK(gossip_setting_find("cluster", &index, NULL, 0));
+    CHECK_OK(set_setting("cluster"));
     CHECK(strstr(gossip_last_error(status), "mine") != NULL);
     CHECK_TEXT(gossip_last_error(GOSSIP_ERR_BUSY), gossip_status_text(GOSSIP_ERR_BUSY));
 }

@@ -149,6 +149,22 @@ TEST(end_of_the_node_ends_term_and_waits) {
     }
 }
 
+TEST(close_waits_for_the_term_of_another_thread) {
+    std::atomic<bool> is_closed{false};
+    auto node = open("a");
+    CHECK(node.try_reconfigure("leave_timeout", "2m"));
+    auto lead = *node.try_leading("cron", lasting, patience);
+    CHECK(lead);
+    std::thread closer([&] { is_closed = static_cast<bool>(node.try_close()); });
+    const bool has_ended = lead && lead->wait_end(patience);
+    std::this_thread::sleep_for(100ms);
+    const bool has_waited = !is_closed && leader_at(node) == "a";
+    lead.reset();
+    const bool has_closed = UNTIL(is_closed.load());
+    closer.join();
+    CHECK(has_ended && has_waited && has_closed);
+}
+
 TEST(slow_callback_does_not_delay_the_stop_function) {
     std::atomic<bool> is_blocked{false}, has_stopped{false}, was_in_time{false};
     auto node = open("a");
@@ -202,6 +218,8 @@ TEST(lease_runs_out_at_a_close_during_the_work) {
         return lead.has_value();
     };
     CHECK_SOON(next_leads(first));
+    // The node waits this long for the work, because no blocking wait has taken the term.
+    CHECK(nodes[at % all.size()]->try_reconfigure("leave_timeout", "100ms"));
     auto promised = clock::now();
     if (first) promised += first->left();
     CHECK(nodes[at % all.size()]->try_close());
@@ -444,6 +462,7 @@ int main() {
     RUN(work_is_told_to_stop_before_the_node_resigns);
     RUN(lost_term_stays_over_while_its_candidate_leads_again);
     RUN(end_of_the_node_ends_term_and_waits);
+    RUN(close_waits_for_the_term_of_another_thread);
     RUN(slow_callback_does_not_delay_the_stop_function);
     RUN(job_survives_its_watchdog_until_it_is_stopped);
     RUN(try_acquire_wins_alone_and_skips_beside_a_leader);

@@ -31,11 +31,11 @@ TEST(successor_waits_and_gets_a_higher_term) {
     gossip_watch first, second, end;
     gossip_queue queue;
     gossip_sub sub;
-    uint64_t term = 0;
+    uint64_t term = 0, next = 0;
     int64_t left_ms = 0;
     CHECK(names(b, ""));
     CHECK_OK(stand(a, "cron", 0, LONG_MS, &first));
-    CHECK_OK(gossip_watch_wait(first, 0, PATIENCE_MS, NULL, NULL, 0));
+    CHECK_OK(gossip_term_wait(first, 0, PATIENCE_MS, &term, NULL, 0));
     CHECK_OK(gossip_leads(first, &term, &left_ms));
     CHECK(term != 0 && left_ms > 0 && left_ms < LONG_MS);
     CHECK_SOON(names(b, "a"));
@@ -45,7 +45,7 @@ TEST(successor_waits_and_gets_a_higher_term) {
     CHECK_OK(stand(b, "cron", 0, LONG_MS, &second));
     CHECK_OK(gossip_queue_new(0, &queue));
     CHECK_OK(gossip_watch_subscribe_queue(second, GOSSIP_EVENT_LEADER, queue, 0, &sub));
-    CHECK_STATUS(gossip_watch_wait(second, 0, 100, NULL, NULL, 0), GOSSIP_ERR_TIMEOUT);
+    CHECK_STATUS(gossip_term_wait(second, 0, 100, &next, NULL, 0), GOSSIP_ERR_TIMEOUT);
     CHECK_EQ(term_of(second), 0);
 
     CHECK_OK(gossip_watch_node(a, GOSSIP_WAIT_TERM_END, term, NULL, &end, NULL, 0));
@@ -113,7 +113,8 @@ TEST(names_are_limited_and_free_after_resigning) {
     CHECK_OK(gossip_watch_free(watches[0]));
     CHECK_REFUSED(stand(node, "job1", 0, LONG_MS, &more), GOSSIP_ERR_INVALID_ARGUMENT, "job1");
     CHECK_OK(stand(node, "job0", 0, LONG_MS, &watches[0]));
-    CHECK_OK(gossip_watch_wait(watches[0], 0, PATIENCE_MS, NULL, NULL, 0));
+    uint64_t term = 0;
+    CHECK_OK(gossip_term_wait(watches[0], 0, PATIENCE_MS, &term, NULL, 0));
     CHECK_OK(gossip_leave(node, -1));
     CHECK_EQ(term_of(watches[0]), 0);
     CHECK_STATUS(stand(node, "late", 0, 0, &more), GOSSIP_ERR_LEFT);
@@ -174,13 +175,14 @@ static int32_t hang_and_fail_once(void *runs, gossip_watch job, uint64_t term) {
     return ++*(int *)runs == 1 ? 42 : gossip_job_stop(job);
 }
 
-TEST(job_ends_at_a_failure_unless_its_term_was_lost) {
+TEST(job_without_retry_ends_at_a_failure_unless_its_term_was_lost) {
     const gossip_node node = open_with("a", "");
     int runs = 0;
-    CHECK_REFUSED(run(node, 0, 0, 0, fail_third_run, &runs), GOSSIP_ERR_FAILED, "42");
+    CHECK_REFUSED(run(node, 0, 0, GOSSIP_JOB_NO_RETRY, fail_third_run, &runs), GOSSIP_ERR_FAILED,
+                  "42");
     CHECK(runs == 3 && names(node, ""));
     runs = 0;
-    CHECK_OK(run(node, 0, 50, 0, hang_and_fail_once, &runs));
+    CHECK_OK(run(node, 0, 50, GOSSIP_JOB_NO_RETRY, hang_and_fail_once, &runs));
     CHECK_EQ(runs, 2);
     CHECK_REFUSED(run(node, 0, 0, 0, NULL, NULL), GOSSIP_ERR_INVALID_ARGUMENT, "work");
     CHECK_REFUSED(run(node, 0, -5, 0, fail_third_run, &runs), GOSSIP_ERR_INVALID_ARGUMENT, "-5");
@@ -202,7 +204,8 @@ TEST(job_holds_its_lease_until_its_work_is_done) {
     uint64_t term = 0;
     int32_t goes_on = 1;
     int runs = 0;
-    CHECK_OK(gossip_watch_job(a, "cron", GOSSIP_NUL, 0, LONG_MS, 0, 0, &job, NULL, 0));
+    CHECK_OK(gossip_watch_job(a, "cron", GOSSIP_NUL, 0, LONG_MS, 0, GOSSIP_JOB_NO_RETRY, &job, NULL,
+                              0));
     CHECK_OK(gossip_term_wait(job, 0, PATIENCE_MS, &term, NULL, 0));
     CHECK(term != 0 && term == term_of(job));
     CHECK_STATUS(gossip_term_wait_end(job, term, 0), GOSSIP_ERR_TIMEOUT);
@@ -215,7 +218,6 @@ TEST(job_holds_its_lease_until_its_work_is_done) {
     CHECK_OK(gossip_term_done(job, term));
     CHECK_OK(gossip_stop_jobs(a, 0));
     CHECK_SOON(names(b, ""));
-    CHECK_OK(gossip_abandon_leases(a));
     CHECK_OK(gossip_close(a));
     CHECK_OK(gossip_term_wait(job, 0, PATIENCE_MS, &term, NULL, 0));
     CHECK_EQ(term, 0);
@@ -229,7 +231,7 @@ int main(void) {
     RUN(unsynced_node_neither_leads_nor_names_a_leader);
     RUN(names_are_limited_and_free_after_resigning);
     RUN(bad_arguments_are_refused);
-    RUN(job_ends_at_a_failure_unless_its_term_was_lost);
+    RUN(job_without_retry_ends_at_a_failure_unless_its_term_was_lost);
     RUN(try_acquire_wins_alone_with_the_automatic_quorum);
     RUN(job_holds_its_lease_until_its_work_is_done);
     return check_end();

@@ -3,8 +3,6 @@
 
 #include "jobs.h"
 
-static char message[GOSSIP_ERRBUF];
-
 /* The ids of the owners, or the name of the error. */
 static const char *owners(gossip_node node, const char *key, size_t count, const char *tag,
                           uint32_t flags) {
@@ -37,12 +35,11 @@ TEST(no_answer_comes_too_early) {
     CHECK_STATUS(gossip_owns(waiting, "k", 1, 1, NULL, 0, &place), GOSSIP_ERR_NOT_READY);
     CHECK_EQ(place, 9);
     CHECK(gossip_status_can_retry(GOSSIP_ERR_NOT_READY));
-    CHECK_REFUSED(gossip_owners_check(waiting, 1, NULL, 0, message, sizeof message),
-                  GOSSIP_ERR_NOT_READY, "synced");
-    CHECK_REFUSED(gossip_owners_check(few, 1, NULL, 0, message, sizeof message),
-                  GOSSIP_ERR_NOT_READY, "owners_min");
+    CHECK(strstr(gossip_last_error(GOSSIP_ERR_NOT_READY), "synced") != NULL);
+    CHECK_EXPLAINED(gossip_owns(few, "k", 1, 1, NULL, 0, &place), GOSSIP_ERR_NOT_READY,
+                    "owners_min");
     CHECK_OK(gossip_reconfigure(few, "owners_min", "1", NULL, 0));
-    CHECK_OK(gossip_owners_check(few, 1, NULL, 0, message, sizeof message));
+    CHECK_OK(gossip_owns(few, "k", 1, 1, NULL, 0, &place));
     CHECK_OK(gossip_close(few));
     CHECK_OK(gossip_close(waiting));
     CHECK_OK(gossip_close(seed));
@@ -100,9 +97,9 @@ TEST(bad_arguments_are_refused) {
     CHECK_STATUS(gossip_owns(node, "k", 1, 0, NULL, 0, &place), invalid);
     CHECK_STATUS(gossip_owns(node, "k", 1, 1, "a=\xff", 0, &place), invalid);
     CHECK_STATUS(gossip_owns(node, "k", 1, 1, NULL, 0, NULL), invalid);
-    CHECK_REFUSED(gossip_owners_check(node, 0, NULL, 0, message, sizeof message), invalid, "0");
-    CHECK_REFUSED(gossip_owners_check(node, 1, "db", 0, message, sizeof message), invalid, "db");
-    CHECK_REFUSED(gossip_owners_check(node, 1, NULL, 2, message, sizeof message), invalid, "flag");
+    CHECK_EXPLAINED(gossip_owns(node, "k", 1, 0, NULL, 0, &place), invalid, "0");
+    CHECK_EXPLAINED(gossip_owns(node, "k", 1, 1, "db", 0, &place), invalid, "db");
+    CHECK_EXPLAINED(gossip_owns(node, "k", 1, 1, NULL, 2, &place), invalid, "flag");
     CHECK_STATUS(gossip_owners_subscribe(node, "web", count_call, NULL, NULL, &sub), invalid);
     CHECK_STATUS(gossip_owners_subscribe(node, NULL, NULL, NULL, NULL, &sub), invalid);
     CHECK_STATUS(gossip_owners_subscribe(node, NULL, count_call, NULL, NULL, NULL), invalid);

@@ -1,4 +1,4 @@
-// join, services, schedules and level 2 in C++. Built with and without exceptions.
+// join, services, schedules and the defaults in C++. Built with and without exceptions.
 #include "cluster_gossip.hpp"
 
 #include <sys/wait.h>
@@ -52,13 +52,13 @@ struct captured_stderr {
     }
 };
 
-TEST(join_layers_level_variables_overrides_and_name) {
+TEST(join_layers_variables_overrides_and_name) {
     const auto names = {"CLUSTER_GOSSIP_CLUSTER", "CLUSTER_GOSSIP_NAME", "CLUSTER_GOSSIP_ZONE"};
     for (const char *name : names) setenv(name, "variable", 1);
     const auto node = cg::node::try_join("given", {{"bind", "127.0.0.1:0"}, {"zone", "override"}});
     for (const char *name : names) unsetenv(name);
     CHECK(node && *node->try_wait_synced(0ms));
-    CHECK(*node->try_setting("defaults") == "2" && *node->try_setting("name") == "variable");
+    CHECK(*node->try_setting("name") == "variable");
     CHECK(*node->try_setting("zone") == "override" && *node->try_setting("cluster") == "given");
     CHECK(fails(cg::node::try_join("c", {{"bnid", ""}}), GOSSIP_ERR_UNKNOWN_SETTING, "bnid"));
 }
@@ -70,16 +70,13 @@ TEST(join_explains_its_timeout) {
     CHECK(fails(node, GOSSIP_ERR_TIMEOUT, address));
 }
 
-TEST(shared_text_is_parsed_only_at_level_2) {
+TEST(shared_text_is_parsed) {
     const captured_stderr output;
     auto node = join();
     CHECK(node.try_share("limit", "42"));
     CHECK(*node.try_shared_value("limit", 7) == 42 && *node.try_shared_value("limit", "") == "42");
     CHECK(!*node.try_shared_value("limit", false));
     CHECK_SOON(output.has("\"limit\" is ignored"));
-    auto old = *cg::node::try_open({{"bind", "127.0.0.1:0"}});
-    CHECK(*old.try_wait_synced(patience) && old.try_share("limit", "42"));
-    CHECK(*old.try_shared_value("limit", 7) == 7);
 }
 
 TEST(service_is_found_while_its_registration_exists) {
@@ -238,8 +235,8 @@ TEST(leader_job_is_retried_unless_that_is_off) {
 }  // namespace
 
 int main() {
-    RUN(join_layers_level_variables_overrides_and_name);
-    RUN(shared_text_is_parsed_only_at_level_2);
+    RUN(join_layers_variables_overrides_and_name);
+    RUN(shared_text_is_parsed);
     RUN(service_is_found_while_its_registration_exists);
     RUN(registration_reports_failures_and_waits_for_its_check);
     RUN(forked_child_destroys_registration_and_job_without_waiting);

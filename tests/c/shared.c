@@ -104,6 +104,11 @@ TEST(unsynced_node_neither_reads_nor_writes) {
     CHECK_OK(gossip_close(seed));
 }
 
+static void ignore_event(void *user, const gossip_event *event) {
+    (void)user;
+    (void)event;
+}
+
 TEST(bad_arguments_change_nothing) {
     const gossip_status invalid = GOSSIP_ERR_INVALID_ARGUMENT;
     const gossip_node node = open_with("a", "max_shared_size=1KiB");
@@ -134,9 +139,10 @@ TEST(bad_arguments_change_nothing) {
     CHECK_STATUS(gossip_get(node, "a", "k", 1, GOSSIP_GET_SHARED, &list), invalid);
     CHECK_STATUS(gossip_get(node, NULL, "k", 1, GOSSIP_GET_SHARED | GOSSIP_GET_DEPARTED, &list),
                  invalid);
-    CHECK_REFUSED(gossip_filter_check(GOSSIP_EVENTS_ENTRIES, "a", NULL, 0, GOSSIP_SUB_SHARED,
-                                      message, sizeof message),
-                  invalid, "do not belong to a member");
+    gossip_sub sub;
+    CHECK_EXPLAINED(gossip_subscribe(node, GOSSIP_EVENTS_ENTRIES, "a", NULL, 0, GOSSIP_SUB_SHARED,
+                                     ignore_event, NULL, NULL, &sub),
+                    invalid, "do not belong to a member");
     CHECK(seq == 0 && list == NULL);
     CHECK_TEXT(table(node, ""), "k=1@a;");
     CHECK_SOON(strcmp(table(observer, ""), "k=1@a;") == 0);

@@ -313,14 +313,9 @@ TEST(waiting_ends_when_time_is_up_and_states_are_told) {
     const gossip_node node = open_node("state", NULL, NULL);
     CHECK_STILL();
     CHECK_STATUS(gossip_wait_for_members(node, 2, 0), GOSSIP_ERR_TIMEOUT);
-    CHECK_STATUS(gossip_wait_for_members(node, 2, 20), GOSSIP_ERR_TIMEOUT);
-    CHECK_STATUS(gossip_wait_explain(node, GOSSIP_WAIT_MEMBERS, 2, 20, why, sizeof why),
-                 GOSSIP_ERR_TIMEOUT);
-    CHECK(strstr(why, "1 of 2 members are present after 20 ms; ") != NULL);
-    CHECK_OK(gossip_wait_explain(node, GOSSIP_WAIT_MEMBERS, 1, -1, why, sizeof why));
-    CHECK_EQ(why[0], 0);
-    CHECK_STATUS(gossip_wait_explain(node, 0, 1, -1, why, sizeof why), GOSSIP_ERR_INVALID_ARGUMENT);
-    CHECK_STATUS(gossip_delete_with(node, "absent", GOSSIP_NUL, why, sizeof why),
+    CHECK_EXPLAINED(gossip_wait_for_members(node, 2, 20), GOSSIP_ERR_TIMEOUT,
+                    "1 of 2 members are present after 20 ms; ");
+    CHECK_STATUS(gossip_delete_seq(node, "absent", GOSSIP_NUL, NULL, why, sizeof why),
                  GOSSIP_ERR_NOT_FOUND);
     CHECK(strstr(why, "\"absent\"") != NULL);
     CHECK_OK(gossip_wait_for_members(node, 1, PATIENCE_MS));

@@ -1,4 +1,4 @@
-"""The built tree that the guards examine, and the built trees of the releases."""
+"""The built tree that the guards examine, and the built tree of the current release."""
 
 import os
 import subprocess
@@ -8,12 +8,15 @@ from typing import NamedTuple
 
 HERE = Path(__file__).resolve().parent
 REPOSITORY = HERE.parent.parent
-# The listers use tests/support, also when a script runs them without the path that pytest sets.
-sys.path.append(str(HERE.parent))
+# Gives a script the modules that pytest finds by itself.
+SCRIPT_PATH = {"PYTHONPATH": f"{HERE}{os.pathsep}{HERE.parent}"}
 ORDER = HERE / "releases/order.txt"
 # Oldest first.
 RELEASES = [HERE / "releases" / commit for commit in ORDER.read_text().split()]
+CURRENT = RELEASES[-1]
 TARGET = REPOSITORY / "build/releases/target"
+# The values of `defaults` that members of the current release can run with.
+LEVELS = ("1", "2")
 # Ends a wait for something that never happens.
 PATIENCE_SECONDS = 60
 
@@ -22,6 +25,12 @@ class Checkout(NamedTuple):
     root: Path
     library: Path
     command: Path
+    # The `defaults` setting of this tree's members, if they get one.
+    level: str = ""
+
+    @property
+    def settings(self):
+        return {"defaults": self.level} if self.level else {}
 
     def environment(self):
         """The variables with which another process examines this tree."""
@@ -44,18 +53,6 @@ TODAY = Checkout(
     chosen("LIBRARY", ROOT / "target/release/libcluster_gossip.so.1"),
     chosen("COMMAND", ROOT / "target/debug/cluster-gossip"),
 )
-
-
-def released_facts(release, kind):
-    """All facts of a release. Its own directory has only those that no earlier release has."""
-    paths = (each / "facts" / f"{kind}.txt" for each in RELEASES[: RELEASES.index(release) + 1])
-    return {fact for path in paths if path.exists() for fact in path.read_text().splitlines()}
-
-
-def releases_with(function):
-    """The releases whose library exports a function."""
-    fact = f"the library exports {function}"
-    return [each for each in RELEASES if fact in released_facts(each, "c")]
 
 
 def binding():
@@ -93,7 +90,7 @@ def in_history(commit):
     return True
 
 
-def missing_history(commit):
+def missing_history(commit=CURRENT.name):
     """The reason for skipping a test that needs a release, or None if the history has it."""
     if in_history(commit):
         return None
@@ -103,17 +100,17 @@ def missing_history(commit):
     )
 
 
-def extract(commit, folder):
-    """Writes the files of a commit into a directory."""
+def extract(commit, folder, *patterns):
+    """Writes the files of a commit into a directory: all, or those that match git pathspecs."""
     folder.mkdir(parents=True, exist_ok=True)
     archive = folder.with_suffix(".tar")
-    run("git", "archive", "--output", archive, commit, cwd=REPOSITORY)
+    run("git", "archive", "--output", archive, commit, *patterns, cwd=REPOSITORY)
     # With the time of now, so that cargo does not take the build of another release for this.
     run("tar", "--extract", "--touch", "--file", archive, cwd=folder)
     archive.unlink()
 
 
-def build(commit):
+def build(commit=CURRENT.name):
     """Builds the library and the command of a commit in build/releases, unless they are there."""
     folder = REPOSITORY / "build/releases" / commit
     built = Checkout(folder / "tree", folder / "libcluster_gossip.so.1", folder / "cluster-gossip")
@@ -130,7 +127,6 @@ def build(commit):
 
 
 if __name__ == "__main__":
-    # A step of its own in tools/test.py, so that the builds do not count against a time limit.
-    for each in RELEASES:
-        if in_history(each.name):
-            build(each.name)
+    # A step of its own in tools/test.py, so that the build does not count against a time limit.
+    if in_history(CURRENT.name):
+        build()

@@ -1,8 +1,7 @@
 """One member of the mixed cluster: member.py SETTINGS
 
-Reads calls as lines of JSON, [function, argument...], and answers each with one line. Needs only
-what the first release has, so that it runs with the binding and the library of each one. Only
-releases that have them get the calls for owners, leaders, the roster, shared values and messages.
+Reads calls as lines of JSON, [function, argument...], and answers each with one line. It runs with
+the binding and the library of the current release, and with those of the working tree.
 """
 
 import ctypes
@@ -121,7 +120,6 @@ CALLS = {
     "agreed": lambda: agreed.entry and agreed.entry.value,
     "ask": lambda topic, value: node.request(topic, value, timeout=60).value,
     "ask_all": ask_all,
-    "echo": lambda topic: bool(node.on_request(topic, lambda request: request.value)),
     "events": lambda: events,
     "get": lambda key: {member: shown(entry.value) for member, entry in node.get(key).items()},
     "get_shared": lambda key: (entry := node.get_shared(key)) and [entry.member, entry.value],

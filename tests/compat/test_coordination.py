@@ -1,38 +1,11 @@
 """Members of a release and of today take part in the same election, roster and shared values."""
 
-import contextlib
-
 import pytest
 from support.waiting import until, until_equal
 
-from checkout import PATIENCE_SECONDS, TODAY, build, missing_history, releases_with
-from test_upgrade import Cluster
+from checkout import PATIENCE_SECONDS
 
 pytestmark = pytest.mark.slow
-
-# Older releases only relay these entries; test_jobs.py covers them.
-COORDINATING = releases_with("gossip_roster")
-
-
-@pytest.fixture(params=COORDINATING, ids=lambda folder: folder.name)
-def folder(request):
-    if reason := missing_history(request.param.name):
-        pytest.skip(reason)
-    return request.param
-
-
-@pytest.fixture(params=["upgrade", "rollback"])
-def versions(request, folder):
-    """The version that runs first, and the version that replaces it."""
-    old = build(folder.name)
-    return (old, TODAY) if request.param == "upgrade" else (TODAY, old)
-
-
-@pytest.fixture(params=["plain", "sealed"])
-def cluster(request, folder):
-    sealed = {"seal": "require", "keys_file": folder / "stored/keys.txt"}
-    with contextlib.ExitStack() as stack:
-        yield Cluster(stack, sealed if request.param == "sealed" else {})
 
 
 def start(cluster, name, version):

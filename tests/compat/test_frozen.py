@@ -1,25 +1,25 @@
-"""The data of the releases only grows, so that nobody can adapt it to a break."""
+"""Stored files never change, so that nobody can adapt them to a break."""
 
 from checkout import ORDER, RELEASES, REPOSITORY, run
 
-FROZEN = ["tests/compat/releases", "tests/golden/former"]
+FROZEN = [f":(glob)tests/compat/releases/*/{name}/*" for name in ("stored", "documents")]
+FROZEN += [f"tests/golden/{name}" for name in ("backup-1.json", "shared-file-1.hex", "state-1.txt")]
 
 
-def lines(content):
-    return set(content.splitlines())
+def git(*words):
+    return run("git", *words, cwd=REPOSITORY).split()
 
 
-def test_each_file_has_all_lines_with_which_it_was_added():
+def test_each_stored_file_is_as_it_was_added():
     """In a shallow clone, its first commit counts as the one that added the file."""
     log = ["log", "--diff-filter=A", "--no-renames", "--name-only", "--format=:%H", "--", *FROZEN]
     checked = 0
-    for line in run("git", *log, cwd=REPOSITORY).split():
+    for line in git(*log):
         if line.startswith(":"):
             commit = line[1:]
             continue
-        added = run("git", "show", f"{commit}:{line}", cwd=REPOSITORY, encoding="latin-1")
-        lost = lines(added) - lines((REPOSITORY / line).read_text(encoding="latin-1"))
-        assert not lost, f"{line} has lost {len(lost)} lines. Restore it, and change the product"
+        is_same = git("hash-object", line) == git("rev-parse", f"{commit}:{line}")
+        assert is_same, f"{line} has changed. Restore it, and change the product"
         checked += 1
     assert checked
 

@@ -8,7 +8,7 @@ import pytest
 from support.waiting import until
 
 from checkout import TODAY
-from test_upgrade import Cluster
+from cluster import Cluster
 
 pytestmark = pytest.mark.slow
 

@@ -8,25 +8,12 @@ import contextlib
 import pytest
 from support.waiting import until, until_equal
 
-from checkout import PATIENCE_SECONDS, TODAY, build, missing_history, releases_with, run
+from checkout import PATIENCE_SECONDS, TODAY, run
+from cluster import Cluster
 from test_coordination import elected
 from test_rollout import campaign, serve, wait_for_vote
-from test_upgrade import Cluster
 
 pytestmark = pytest.mark.slow
-
-
-@pytest.fixture(params=releases_with("gossip_listeners_with_grace"), ids=lambda it: it.name)
-def old(request):
-    if reason := missing_history(request.param.name):
-        pytest.skip(reason)
-    return build(request.param.name)
-
-
-@pytest.fixture(params=["upgrade", "rollback"])
-def versions(request, old):
-    """The version that runs first, and the version that replaces it."""
-    return (old, TODAY) if request.param == "upgrade" else (TODAY, old)
 
 
 @pytest.fixture(params=["plain", "secret"])
@@ -77,7 +64,7 @@ def test_retire_releases_voters_across_versions(cluster, versions):
     survivor = cluster.members["c"]
     until_equal("no term without a majority", survivor.term, 0)
 
-    settings = {**cluster.settings, "seeds": survivor.address()}
+    settings = {**cluster.settings, **versions[0].settings, "seeds": survivor.address()}
     words = [f"--setting={name}={value}" for name, value in settings.items()]
     run(versions[0].command, *words, f"--timeout={PATIENCE_SECONDS}", "retire", "a", "b")
     assert elected(cluster)[0] == "c"

@@ -1,10 +1,10 @@
-"""A Node.js member exchanges values with a member of each release."""
+"""A Node.js member exchanges values with a member of the current release."""
 
 import pytest
 from support.waiting import until_equal
 
 from checkout import PATIENCE_SECONDS, REPOSITORY, TODAY, run
-from test_upgrade import Member
+from cluster import Member
 
 ECHO = """
     const { Node } = require("cluster-gossip");

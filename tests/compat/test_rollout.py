@@ -1,39 +1,15 @@
 """Messages, the automatic quorum and the shared values file, in an upgrade and in a rollback."""
 
-import contextlib
-
 import pytest
 from support.waiting import until
 
-from checkout import PATIENCE_SECONDS, TODAY, build, missing_history, releases_with
+from checkout import PATIENCE_SECONDS
 from test_coordination import elected, start
-from test_upgrade import Cluster
 
 pytestmark = pytest.mark.slow
 
 # In bytes: one datagram, several datagrams, and more than one window.
 SIZES = (10, 10_000, 1_500_000)
-
-
-@pytest.fixture(params=releases_with("gossip_send"), ids=lambda folder: folder.name)
-def folder(request):
-    if reason := missing_history(request.param.name):
-        pytest.skip(reason)
-    return request.param
-
-
-@pytest.fixture(params=["upgrade", "rollback"])
-def versions(request, folder):
-    """The version that runs first, and the version that replaces it."""
-    old = build(folder.name)
-    return (old, TODAY) if request.param == "upgrade" else (TODAY, old)
-
-
-@pytest.fixture(params=["plain", "sealed"])
-def cluster(request, folder):
-    sealed = {"seal": "require", "keys_file": folder / "stored/keys.txt"}
-    with contextlib.ExitStack() as stack:
-        yield Cluster(stack, sealed if request.param == "sealed" else {})
 
 
 def serve(cluster, name, version):

@@ -12,9 +12,14 @@ from support.ports import free_ports
 from support.waiting import until
 
 import stored
-from checkout import HERE, PATIENCE_SECONDS, TODAY
-from listers.reports import in_force
+from checkout import HERE, PATIENCE_SECONDS, RELEASES, TODAY
 from wire import Packet, varint
+
+
+@pytest.fixture(params=RELEASES, ids=lambda folder: folder.name)
+def release(request):
+    """The folder with the stored files of a release."""
+    return request.param
 
 
 @pytest.fixture
@@ -48,7 +53,9 @@ def test_settings_text_gives_same_settings(release, expected):
 
 def test_defaults_bounds_and_choices_stay_allowed(expected):
     for name, values in expected["allowed values"].items():
-        assert {text: in_force(name, text) for text in values} == values, name
+        for text, wanted in values.items():
+            if f"{name}={text}" != "defaults=1":  # see test_stored_settings.py
+                assert stored.in_force(name, text) == wanted, name
 
 
 def test_keys_file_opens_sealed_packets_of_each_key(release, expected):
@@ -115,7 +122,6 @@ def entries(snapshot):
 
 
 def test_snapshot_has_same_encoding(release):
-    """With the facts about proto/, this shows that old and new readers read both."""
     wanted = entries((release / "stored/snapshot.bin").read_bytes())
     assert len(wanted) == 8
     assert entries(stored.example()[0]) == wanted, "snapshots have another encoding"
@@ -161,6 +167,28 @@ def test_secret_gives_same_key(path):
         with stored.node(**settings) as node:
             answer(node, bytes.fromhex(found["packet"]))
             assert node.metrics()["frames_received_observe"] == 1
+
+
+@files("stored/secret.txt")
+def test_secret_file_gives_same_key(path):
+    packet = json.loads(path.with_name("secret-file.json").read_text())["packet"]
+    with stored.node(secret_file=str(path)) as node:
+        answer(node, bytes.fromhex(packet))
+        assert node.metrics()["frames_received_observe"] == 1
+
+
+@files("stored/schedule.bin")
+def test_schedule_continues_its_record(path, tmp_path):
+    wanted, during_run = json.loads(path.with_name("schedule.json").read_text()), []
+    with stored.node(shared_file=str(shutil.copy(path, tmp_path))) as node:
+        node.wait_synced(PATIENCE_SECONDS)
+        assert node.get_shared("schedule:report").value == wanted
+        # The leader rewrites the record when a run starts, so these fields have passed its decoder.
+        node.schedule("report", "5s", lambda: during_run.append(node.get_shared("schedule:report")))
+        record = until("a run starts", lambda: during_run)[0].value
+    assert record["started_ms"] != wanted["started_ms"]
+    for field in ("succeeded_ms", "failed_ms", "error"):
+        assert record[field] == wanted[field]
 
 
 @files("stored/registry.txt")

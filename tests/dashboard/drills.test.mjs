@@ -5,7 +5,7 @@ import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
-import { renameSync, writeFileSync } from "node:fs";
+import { readFileSync, renameSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { after, describe, test } from "node:test";
 import {
@@ -246,11 +246,11 @@ describe("drills", { concurrency: 4 }, () => {
     const [node] = await lab.members(1);
     await lab.open();
     const fail = () => Promise.reject(new Error("<b>database</b> is down"));
-    await assert.rejects(node.runAsLeader("billing", { quorum: 0 }, fail));
+    await assert.rejects(node.runAsLeader("billing", { quorum: 0, retry: false }, fail));
     await lab.shows(".finding", "has ended a leader job", "billing", "<b>database</b> is down");
     await assert.rejects(node.runIfElected("nightly", { quorum: 0 }, fail));
     await lab.shows(".finding", "leader job is failing", "nightly");
-    node.share("sale", "true");
+    node.share("sale", "ture");
     node.sharedValue("sale", false);
     await lab.shows(".finding", "shared value is ignored", "sale", "a string");
   });
@@ -372,11 +372,11 @@ describe("drills", { concurrency: 4 }, () => {
 
   drill("unfinished upgrade", async (lab, [a]) => {
     const options = ["-a", a.address, "-o", "bind=127.0.0.1:0"];
-    for (const [name, commit] of Object.entries({ older: "2b1cfa6", old: "d1392bd" })) {
-      const released = inRepository(`build/releases/${commit}/cluster-gossip`);
-      lab.spawn(released, [...options, "-o", `name=${name}`, "agent"]);
-    }
-    await lab.shows(".finding", "different versions", /older on 0\.2/, /old on 0\.3/);
+    const releases = readFileSync(inRepository("tests/compat/releases/order.txt"), "utf8");
+    const current = releases.trim().split("\n").at(-1);
+    const released = inRepository(`build/releases/${current}/cluster-gossip`);
+    lab.spawn(released, [...options, "-o", "name=old", "agent"]);
+    await lab.shows(".finding", "different versions", /old on \d+\.\d+/);
   });
 
   drill("ban", async (lab, [a, b]) => {

@@ -40,7 +40,7 @@ describe("services", { concurrency: 3 }, () => {
     await lab.go("");
     await lab.shows(".finding", "Application hangs", "web-2", "restart it");
     await lab.headline("Unhealthy");
-    await lab.exports(/service_endpoints{service_name="web",state="unresponsive"} 1/);
+    await lab.exports(/service_endpoints{service_name="web",state="unresponsive",worker="\d+"} 1/);
     await lab.page.click("text=View service");
     await lab.shows("tr", "web-2", "http://127.0.0.1:82", "unresponsive", "has not responded");
     await lab.screenshot("service");

@@ -306,39 +306,58 @@ def test_encryption_settings_of_a_recipe_refuse_a_keyless_client(
     # Such a recipe does not start until its environment provides a secret.
     if settings == {"seal": "require"}:
         settings["secret"] = SECRET
-    # Nor does the host's join call, which selects level 2.
+    # Nor does a recipe whose only setting for several hosts is `seeds`.
     if not settings and 'builder.AddClusterGossip("' in (ROOT / name.split(":")[0]).read_text():
         with pytest.raises(GossipError, match="secret"):
-            Node(cluster="shop", defaults=2, seeds=TARGET)
-        settings = {"defaults": 2, "secret": SECRET}
+            Node(cluster="shop", seeds="lan+4710")
+        settings = {"secret": SECRET}
     stack.enter_context(closing(Node(cluster="shop", bind=TARGET, **settings)))
     assert_refused(keyless_client(stack, TARGET), TARGET)
 
 
-def test_plaintext_on_a_network_is_announced_once_unless_it_is_chosen(stack: ExitStack) -> None:
-    quiet = [Node(bind="127.0.0.1:0"), Node(seal="off"), Node(secret=SECRET)]
-    exposed = Node()
+def test_programs_without_a_cluster_name_or_bind_are_refused(stack: ExitStack) -> None:
+    """Two unrelated programs would otherwise meet on the default ports."""
+    program = [sys.executable, "-c", "import cluster_gossip; cluster_gossip.Node()"]
+    for process in [stack.enter_context(Process(program)) for _ in range(2)]:
+        assert process.finish() == 1
+        assert "needs a cluster name" in process.log()
+
+
+@pytest.mark.parametrize("settings", [{"bind": ":0"}, {"cluster": "shop", "seeds": "lan+4710"}])
+def test_plaintext_on_a_network_is_refused_unless_it_is_chosen(settings: dict[str, str]) -> None:
+    with pytest.raises(GossipError, match="needs encryption"):
+        Node(**settings)
+    Node(**settings, seal="off").close()
+
+
+def accepting(**settings: object) -> Node:
+    """A node on all addresses that is halfway through the migration to encryption."""
+    return Node(**{"bind": ":0", "secret": SECRET, "seal": "accept", **settings})
+
+
+def test_accepted_plaintext_on_a_network_is_announced_once(stack: ExitStack) -> None:
+    quiet = [accepting(bind="127.0.0.1:0"), Node(bind=":0", seal="off"), accepting(seal="require")]
+    exposed = accepting()
     nodes = [stack.enter_context(node) for node in (*quiet, exposed)]
     warnings: list[str] = []
     for node in nodes:
         node.on_change(lambda warning: warnings.append(warning.text), kinds=Kind.WARNING)
     until("the notice is published", lambda: exposed.get("cluster:warnings"))
     time.sleep(2)  # Lets a wrong or repeated warning appear.
-    assert sum("accepts plaintext" in text for text in warnings) == 1
+    assert sum("accepts plaintext at" in text for text in warnings) == 1
     assert not any(node.get("cluster:warnings") for node in quiet)
-    assert "plaintext" not in run("-a", exposed.address, "check").stdout
-    exposed.reconfigure(seal="off")
+    exposed.reconfigure(seal="require")
     until("the notice is withdrawn", lambda: not exposed.get("cluster:warnings"))
 
 
 def test_plaintext_is_announced_on_stderr_without_a_log_reader(
     stack: ExitStack, capfd: pytest.CaptureFixture[str]
 ) -> None:
-    waiting = Node(seeds="127.0.0.1:4700", bootstrap_timeout=0)
-    forwarding = Node()
+    waiting = accepting(seeds="127.0.0.1:4700", bootstrap_timeout=0)
+    forwarding = accepting()
     forwarding.on_change(lambda _: None, kinds=Kind.WARNING)
-    quiet = [waiting, forwarding, Node(log_level="error"), Node(seal="off")]
-    exposed = Node(bind=":4799")
+    quiet = [waiting, forwarding, accepting(log_level="error"), Node(bind=":0", seal="off")]
+    exposed = accepting(bind=":4799")
     for node in (*quiet, exposed):
         stack.enter_context(closing(node))
     until("the notice is published", lambda: exposed.get("cluster:warnings"))

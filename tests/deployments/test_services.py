@@ -12,13 +12,13 @@ import sys
 import time
 from typing import NamedTuple
 
+import checkout
 import pytest
 from lab import Network
 from support.checkout import RELEASE, ROOT
 from support.waiting import LIMIT_SECONDS, until, until_equal
 
 PROGRAMS = ROOT / "tests" / "deployments" / "services"
-RELEASED = ROOT / "build" / "releases" / "d1392bd"
 ROLLOUTS = int(os.environ.get("ROLLOUTS", "2"))
 OUTAGE_SECONDS = int(os.environ.get("OUTAGE_SECONDS", "25"))
 SERVERS, CLIENT = [1, 2, 3], 4
@@ -41,6 +41,13 @@ def go_replica(tmp_path_factory):
     build = [ROOT / "bindings/go/repo-go", "build", "-C", PROGRAMS / "go", "-o", program, "."]
     subprocess.run(build, check=True)
     return program
+
+
+def uvicorn(folder, workers):
+    command = [ROOT / "build/venv-servers/bin/uvicorn", "--app-dir", folder, "app:app"]
+    # Otherwise uvicorn replaces a worker that starts slowly on a busy machine.
+    options = "--host 0.0.0.0 --log-level warning --timeout-worker-healthcheck 600"
+    return [*command, f"--workers={workers}", *options.split()]
 
 
 class Shop:
@@ -71,13 +78,19 @@ class Shop:
         for host in hosts:
             self.network.stop(host)
 
-    def start_released(self, host):
-        return self.start(
-            host,
-            [sys.executable, PROGRAMS / "released.py", str(host)],
-            PYTHONPATH=str(RELEASED / "tree/bindings/python/src"),
-            CLUSTER_GOSSIP_LIBRARY=str(RELEASED / "libcluster_gossip.so.1"),
-        )
+    def start_all_released(self):
+        """Each server runs the current release's FastAPI replica, binding and library."""
+        release = checkout.build()
+        for host in SERVERS:
+            self.start(
+                host,
+                uvicorn(release.root / PROGRAMS.relative_to(ROOT), workers=1),
+                PYTHONPATH=str(release.root / "bindings/python/src"),
+                CLUSTER_GOSSIP_LIBRARY=str(release.library),
+            )
+        self.client = self.start(CLIENT)
+        for host in SERVERS:
+            self.until_listed(host, is_listed=True)
 
     def start_all(self):
         for host in SERVERS:
@@ -142,11 +155,8 @@ class Shop:
 
 @pytest.fixture
 def shop(tmp_path, go_replica):
-    uvicorn = [ROOT / "build/venv-servers/bin/uvicorn", "--app-dir", PROGRAMS, "app:app"]
-    # Otherwise uvicorn replaces a worker that starts slowly on a busy machine.
-    options = "--workers 2 --host 0.0.0.0 --log-level warning --timeout-worker-healthcheck 600"
     servers = {
-        1: [*uvicorn, *options.split()],
+        1: uvicorn(PROGRAMS, workers=2),
         2: [go_replica],
         3: ["node", PROGRAMS / "server.mjs"],
     }
@@ -175,9 +185,9 @@ def test_rollouts_refuse_no_call_and_interrupt_no_run(shop):
 
 
 def test_rollout_from_a_release_and_its_cold_start_lose_no_value(shop):
-    for process in [shop.start_released(host) for host in SERVERS]:
-        process.read_line()
-    shop.client = shop.start(CLIENT)
+    if reason := checkout.missing_history():
+        pytest.skip(reason)
+    shop.start_all_released()
     shop.ask("share")
     shop.next_event("end")
     for host in SERVERS:
@@ -185,14 +195,17 @@ def test_rollout_from_a_release_and_its_cold_start_lose_no_value(shop):
         shop.start(host)
         shop.until_listed(host, is_listed=True)
         shop.next_event("end")
+    # Not earlier, because the .NET replicas call a route of their peers that FastAPI's lack.
     shop.ask("load")
     shop.next_event("end")
     shop.assert_all_calls_succeeded()
 
     shop.stop(CLIENT, *SERVERS)
     assert b"schedule:report" in (shop.folder / "shared-1").read_bytes()
-    released = [shop.start_released(host) for host in SERVERS]
-    assert [process.read_line() for process in released] == ["False"] * 3
+    # The flag must come from a file that the release has read.
+    (shop.folder / f"shared-{CLIENT}").unlink()
+    shop.start_all_released()
+    assert shop.ask()["flag"] is False
     shop.next_event("end")
     shop.assert_runs_are_whole_and_apart()
 

@@ -71,8 +71,9 @@ def test_lua_services_see_each_other_and_the_flag_of_the_dlopen_program(tmp_path
 def test_program_of_the_header_prints_the_greetings_of_its_copies(tmp_path):
     code = re.search(r"(?ms)^ \*     #include <cluster.*?(?=^ \* Most programs)", HEADER)[0]
     port = free_ports()
-    ports = rf"defaults=2\nbind=127.0.0.1:{port}-{port + 9}"
-    code = re.sub(r"(?m)^ \*", "", code).replace("defaults=2", ports)
+    ports = rf"cluster=hello\nbind=127.0.0.1:{port}-{port + 9}"
+    code = re.sub(r"(?m)^ \*", "", code).replace("cluster=hello", ports)
+    assert ports in code
     (tmp_path / "hello.c").write_text(code)
     build = "cc -std=c11 -Wall -Wextra -Werror hello.c -lcluster_gossip -o hello"
     subprocess.run(build.split(), cwd=tmp_path, env=INSTALLED, check=True)

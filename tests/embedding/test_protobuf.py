@@ -22,9 +22,9 @@ PROGRAMS = Path(__file__).with_name("programs") / "protobuf"
 
 
 def test_every_member_reads_all_members_in_both_forms(tmp_path):
-    if reason := checkout.missing_history("d1392bd"):
+    if reason := checkout.missing_history():
         pytest.skip(reason)
-    release = checkout.build("d1392bd")
+    release = checkout.build()
     go = [ROOT / "bindings/go/repo-go", "build", "-C", PROGRAMS, "-o", tmp_path / "member", "."]
     subprocess.run(go, check=True)
     subprocess.run([ROOT / "bindings/csharp/build.sh", "protoactor"], check=True)
@@ -35,22 +35,23 @@ def test_every_member_reads_all_members_in_both_forms(tmp_path):
     }
     csharp = [ROOT / "tools/dotnet.sh", ROOT / "build/csharp/protobuf-member.exe"]
     members = {
-        "python": (python, {}, "15 15 15 15"),
-        "go": ([tmp_path / "member"], {}, "15 15 15 15"),
-        "csharp": (csharp, {}, "15 15 15 15"),
-        "released": ([*python, "released"], released, "15 1"),
+        "python": (python, {}),
+        "go": ([tmp_path / "member"], {}),
+        "csharp": (csharp, {}),
+        "released": (python, released),
     }
+    # Both Python members write 1 s, and the others 2 s and 4 s.
     port = free_ports()
     with contextlib.ExitStack() as stack:
-        for name, (command, env, _) in members.items():
+        for name, (command, env) in members.items():
             env["CLUSTER_GOSSIP_ID"] = name
             env["CLUSTER_GOSSIP_BIND"] = f"127.0.0.1:{port}-{port + 9}"
             output = tmp_path / name
             output.write_text("")
             stack.enter_context(Process(command, name, env=os.environ | env, stdout=output))
-        for name, (_, _, expected) in members.items():
+        for name in members:
 
             def last_line(name=name):
                 return (tmp_path / name).read_text().splitlines()[-1:]
 
-            until_equal(f"the sums of {name}", last_line, [expected])
+            until_equal(f"the sums of {name}", last_line, ["8 8 8 8"])

@@ -2,7 +2,7 @@
 
 A fenced block has `file=NAME` if the reader saves it, or `name=NAME` if a test refers to it. In a
 block of the language `console`, a line with `$ ` is a command, and the next ones are its output.
-Only the ports of a page are replaced, by free ones.
+Only the ports of a page are replaced, by free ones. In a private network, nothing is replaced.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ import signal
 import subprocess
 import sys
 import threading
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from pathlib import Path
 
 from support.checkout import ROOT
@@ -61,11 +61,13 @@ class Page:
 class Terminal:
     """Commands that run in a terminal of their own."""
 
-    def __init__(self, commands: str, folder: Path, env: dict[str, str]) -> None:
+    def __init__(
+        self, commands: str, folder: Path, env: dict[str, str], prefix: Sequence[str] = ()
+    ) -> None:
         screen, device = pty.openpty()
         self.output = b""
         self.process = subprocess.Popen(
-            ["bash", "-ec", commands],
+            [*prefix, "bash", "-ec", commands],
             cwd=folder,
             env=env,
             stdin=subprocess.DEVNULL,
@@ -118,11 +120,14 @@ class Terminal:
 
 
 class Desk:
-    """A folder with the `venv` of the README."""
+    """A folder with the `venv` of the README.
 
-    def __init__(self, folder: Path) -> None:
-        self.folder = folder
-        self.port = free_ports()
+    The `prefix` of a network namespace gives the terminals a private network, and the shown ports.
+    """
+
+    def __init__(self, folder: Path, prefix: Sequence[str] = ()) -> None:
+        self.folder, self.prefix = folder, prefix
+        self.port = SHOWN_PORTS.start if prefix else free_ports()
         print("ports from", self.port)
         self.env = {**os.environ, "TERM": "dumb", "NO_COLOR": "1"}
         # At a terminal, Python writes whole lines. Unbuffered, it writes each argument of print()
@@ -156,11 +161,11 @@ class Desk:
         return page
 
     def move_default_ports(self) -> None:
-        """Gives free ports to programs that call `join`, whose default ports no page spells out."""
+        """Moves the default ports, for the CLI and for programs that read the variables."""
         self.env["CLUSTER_GOSSIP_BIND"] = f"127.0.0.1:{self.port}-{self.port + PORT_COUNT - 1}"
 
     def start(self, commands: str) -> Terminal:
-        self.terminals.append(Terminal(commands, self.folder, self.env))
+        self.terminals.append(Terminal(commands, self.folder, self.env, self.prefix))
         return self.terminals[-1]
 
     def begin(self, page: Page, name: str) -> Terminal:

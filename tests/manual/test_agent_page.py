@@ -1,6 +1,6 @@
 """Runs the CLI examples of the manual and the nginx recipe as they stand.
 
-They use fixed ports, so they run in a network namespace that has only a loopback interface.
+They use fixed ports, so they run in network namespaces that reach no other network.
 """
 
 from __future__ import annotations
@@ -35,9 +35,10 @@ def blocks_of(page: str) -> dict[str, str]:
 class Host:
     """Terminals that share a namespace and a directory."""
 
-    def __init__(self, stack: contextlib.ExitStack, folder: Path) -> None:
+    def __init__(self, stack: contextlib.ExitStack, folder: Path, sibling=None) -> None:
         self.stack, self.folder = stack, folder
-        self.enter = [*stack.enter_context(Namespace()).prefix]
+        self.namespace = stack.enter_context(Namespace(sibling))
+        self.enter = [*self.namespace.prefix]
 
     def start(self, name: str, script: str) -> subprocess.Popen[bytes]:
         with (self.folder / name).open("w") as output:
@@ -130,6 +131,64 @@ def test_blocks_of_the_page_work(host: Host) -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize("has_secret", [False, True])
+def test_agent_listens_beyond_loopback_only_with_a_secret(host: Host, has_secret: bool) -> None:
+    secret = 'CLUSTER_GOSSIP_SECRET="$(cluster-gossip keygen)"' if has_secret else ""
+    host.start("log", f"{secret} cluster-gossip agent 2>&1")
+    host.expect("log", "started")
+    addresses = {line.split()[4] for line in host.run("ss -Hlntu").splitlines()}
+    assert addresses in ([{"*:4711"}, {"0.0.0.0:4711"}] if has_secret else [{"127.0.0.1:4711"}])
+    assert ("listens only on loopback" in (host.folder / "log").read_text()) != has_secret
+
+
+@pytest.fixture
+def remote(host: Host) -> Host:
+    """A second host at 10.9.0.2, linked to `host` at 10.9.0.1."""
+    other = Host(host.stack, host.folder, host.namespace)
+    host.namespace.ip(f"link add eth0 type veth peer name eth0 netns {other.namespace.pid}")
+    for number, each in enumerate([host, other], 1):
+        each.namespace.ip(f"addr add 10.9.0.{number}/24 dev eth0", "link set eth0 up")
+    return other
+
+
+@pytest.mark.slow
+def test_local_seed_of_a_networked_cluster_never_splits_it(host: Host, remote: Host) -> None:
+    host.start("first", "cluster-gossip agent -o seal=off")
+    host.expect("first", "started")
+    remote.start("second", "cluster-gossip agent -a 10.9.0.1:4711 -o seal=off")
+    remote.expect("second", "synced")
+
+    host.start("sidecar", "cluster-gossip agent -a 127.0.0.1:4711")
+    remote.start("writer", "cluster-gossip agent -a 127.0.0.1:4711 --set service:orders=up")
+    host.expect("sidecar", "set service:orders")
+    remote.start("listen", "cluster-gossip listen shout --exec 'tr a-z A-Z' 2>&1")
+    remote.expect("listen", "listening on")
+    host.run("cluster-gossip share flag on")
+    until("the topic is known", lambda: "shout" in host.run("cluster-gossip topics"))
+    assert host.run("cluster-gossip request shout hello").split()[-2:] == ["ok", "HELLO"]
+
+    join = "import cluster_gossip; cluster_gossip.join('default', seeds=['127.0.0.1:4711'])"
+    program = host.start("program", f'{sys.executable} -c "{join}" 2>&1')
+    assert program.wait(LIMIT_SECONDS) == 1
+    host.expect("program", "has a member on another host (10.9.0.2:")
+
+
+@pytest.mark.slow
+def test_lead_with_keys_does_not_found_a_plaintext_cluster(host: Host) -> None:
+    host.run("umask 077; cluster-gossip keygen > keys; echo keys_file=keys > shop.conf")
+    lead = "cluster-gossip --config shop.conf -a 127.0.0.1:4711 -o bind=:4711 lead job -- true"
+    assert host.start("lead", f"{lead} 2>&1").wait(LIMIT_SECONDS) != 0
+    host.expect("lead", "so it needs encryption")
+
+
+@pytest.mark.slow
+def test_missing_secret_is_diagnosed_without_a_port(host: Host) -> None:
+    host.start("agent", 'CLUSTER_GOSSIP_SECRET="$(cluster-gossip keygen)" cluster-gossip agent')
+    host.expect("agent", "started")
+    assert "its cluster is encrypted" in host.run("! cluster-gossip members 2>&1")
+
+
+@pytest.mark.slow
 def test_first_process_collects_orphans_and_leaves_on_sigterm(host: Host) -> None:
     agent = "cluster-gossip agent --on-change 'sleep 0.1 & echo $! > orphan'"
     outer = host.start("log", f"exec unshare --pid --fork --kill-child {agent}")
@@ -212,10 +271,11 @@ def test_nginx_follows_its_backends(host: Host) -> None:
 
 
 @pytest.mark.slow
-def test_dashboard_shows_unchosen_plaintext_as_a_notice(host: Host) -> None:
+def test_dashboard_shows_accepted_plaintext_as_a_notice(host: Host) -> None:
     host.start("chosen", "cluster-gossip agent -o name=chosen -o seal=off")
     host.expect("chosen", "synced")
-    host.start("open", "cluster-gossip agent -a 127.0.0.1:4711 -o name=open -o bind=:4712")
+    migrating = '-o name=open -o seal=accept -o "secret=$(cluster-gossip keygen)"'
+    host.start("open", f"cluster-gossip agent -a 127.0.0.1:4711 {migrating}")
     host.start("serve", "cluster-gossip -a 127.0.0.1:4711 serve")
     host.expect("serve", "http://")
     (host.folder / "health.py").write_text(
@@ -226,4 +286,5 @@ def test_dashboard_shows_unchosen_plaintext_as_a_notice(host: Host) -> None:
     )
     request = f"sleep 1; {sys.executable} health.py"
     until("the notice appears", lambda: '"open: anyone who can reach' in host.run(request))
-    assert json.loads(host.run(request))["status"] == "healthy"
+    health = host.run(request)
+    assert "Encryption not enforced" in health and "chosen: anyone" not in health

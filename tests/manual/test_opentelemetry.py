@@ -105,10 +105,13 @@ def install(language: str, folder: Path) -> str:
 
 def assert_same_series(metrics: dict[str, otlp.Metric], prometheus_text: str) -> None:
     for family in text_string_to_metric_families(prometheus_text):
+        samples = family.samples
+        for sample in samples:
+            del sample.labels["worker"]
         if family.type == "histogram":
             data = metrics[family.name].histogram
             [point] = data.data_points
-            bounds = [float(it.labels["le"]) for it in family.samples if it.labels]
+            bounds = [float(it.labels["le"]) for it in samples if it.labels]
             assert [*point.explicit_bounds, math.inf] == bounds
             assert len(point.bucket_counts) == len(bounds)
             assert sum(point.bucket_counts) == point.count
@@ -121,7 +124,7 @@ def assert_same_series(metrics: dict[str, otlp.Metric], prometheus_text: str) ->
             assert data.aggregation_temporality == otlp.AGGREGATION_TEMPORALITY_CUMULATIVE
         if family.type != "histogram" and family.name != "cluster_gossip_info":
             found = sorted(sorted(labels(it.attributes).items()) for it in data.data_points)
-            assert found == sorted(sorted(it.labels.items()) for it in family.samples)
+            assert found == sorted(sorted(it.labels.items()) for it in samples)
 
 
 @pytest.mark.parametrize("language", PARTIAL["opentelemetry"])

@@ -18,6 +18,7 @@ import urllib.parse
 
 import pytest
 
+from lab import Namespace
 from support.checkout import INCLUDE, LINK, RELEASE, ROOT
 from support.waiting import LIMIT_SECONDS, until
 from terminals import Desk
@@ -40,6 +41,7 @@ PROGRAMS = [
     for program in PROGRAM.findall((ROOT / page).read_text(encoding="utf-8"))
     if "greeting" in program[2]
 ]
+HOST_ADDRESS = "10.77.0.1"
 # Ends a build that hangs.
 BUILD_SECONDS = 3600
 # They answer the readiness probes of Kubernetes.
@@ -83,7 +85,7 @@ def rust_program(path):
 def go_program(path):
     """Builds a separate module, as a user's would be."""
     module = path.parent
-    lines = ["module readme-program", "go 1.24", f"require {GO_BINDING} v0.4.0"]
+    lines = ["module readme-program", "go 1.24", f"require {GO_BINDING} v0.5.0"]
     lines.append(f"replace {GO_BINDING} => {ROOT}/bindings/go")
     (module / "go.mod").write_text("\n".join(lines))
     run(f"{ROOT}/bindings/go/repo-go vet -C {module} .")
@@ -151,6 +153,24 @@ def desk(tmp_path):
         yield opened
 
 
+@pytest.fixture
+def host():
+    """A private network, in which programs can take the default ports."""
+    with Namespace() as namespace:
+        namespace.ip(f"addr add {HOST_ADDRESS}/32 dev lo")
+        yield namespace
+
+
+@pytest.fixture
+def private_desk(tmp_path, host):
+    with contextlib.closing(Desk(tmp_path, host.prefix)) as opened:
+        yield opened
+
+
+def listening_addresses(host):
+    return {line.split()[4] for line in host.run("ss", "-Hlntu").splitlines()}
+
+
 def built(page, language, file):
     """Compiles a program of a page, and returns the command that runs it."""
     path = BUILD / language / file.partition(".")[0] / file
@@ -198,22 +218,57 @@ def test_readme_flag_reaches_an_encrypted_cluster(desk):
     alice.prints("checkout is True")
 
 
-def test_readme_c_program_joins_the_python_one(desk):
-    page = desk.open("README.md")
+@pytest.mark.parametrize("has_variables", [False, True])
+def test_readme_flag_reaches_a_member_after_a_rollout(private_desk, host, has_variables):
+    """The replacement starts first, so it takes port 4712, and nothing is left at 4711."""
+    desk, page = private_desk, private_desk.open("README.md")
+    variables, flag = "", page.blocks["flag"]
+    if has_variables:
+        desk.env["SECRET_KEY"] = run("openssl rand -base64 32").strip()
+        variables = page.blocks["hosts"].replace("web1,web2,web3", HOST_ADDRESS)
+        flag = page.blocks["flag-on-hosts"]
+    old = desk.start(f"{variables}venv/bin/python app.py old")
+    old.prints("old has 0.2")
+    new = desk.start(f"{variables}venv/bin/python app.py new")
+    new.prints("old has 0.2")
+    old.press_ctrl_c()
+    old.ends()
+    assert {address.rpartition(":")[2] for address in listening_addresses(host)} == {"4712"}
+    desk.start(variables + flag).ends()
+    new.prints("checkout is True")
+
+
+def test_readme_flag_needs_a_name_if_the_host_has_two_clusters(private_desk):
+    desk, page = private_desk, private_desk.open("README.md")
+    alice = start_alice(desk, page)
+    (desk.folder / "blog.py").write_text(page.blocks["app.py"].replace('"shop"', '"blog"'))
+    blog = desk.start("venv/bin/python blog.py bob")
+    blog.prints("bob has 0.2")
+    refused = desk.start(f"! {page.blocks['flag']}")
+    refused.ends()
+    assert all(word in refused.output for word in (b"shop", b"blog", b"--cluster"))
+    assert b"checkout" not in alice.output + blog.output
+    desk.start(page.blocks["flag-on-hosts"]).ends()
+    alice.prints("checkout is True")
+    assert b"checkout" not in blog.output
+
+
+def test_readme_c_program_joins_the_python_one_on_loopback_only(private_desk, host):
+    desk, page = private_desk, private_desk.open("README.md")
     command = built(page, "c", "load.c")
     start_alice(desk, page)
     program = desk.start(f"exec {command}")
     program.prints("2 entries so far; press Ctrl-C to leave")
     program.prints("carol has 0.5")
     program.prints("alice has 0.2")
-    seed = f"127.0.0.1:{desk.port}"
-    with cluster_gossip.Node(cluster="shop", id="dave", bind="127.0.0.1:0", seeds=seed) as dave:
-        dave.set("load", 0.7)
-        program.prints("dave has 0.7")
-        until("carol's entry arrives", lambda: dave.get("carol", "load"))
-        program.press_ctrl_c()
-        program.ends()
-        until("carol's entry is gone", lambda: not dave.get("carol", "load"))
+    assert listening_addresses(host) == {"127.0.0.1:4711", "127.0.0.1:4712"}
+    desk.start("venv/bin/python app.py dave").prints("carol has 0.5")
+    program.prints("dave has 0.2")
+    program.press_ctrl_c()
+    program.ends()
+    desk.start("venv/bin/python app.py erin").shows(
+        [f"{name} has 0.2" for name in ("alice", "dave", "erin")]
+    )
 
 
 def test_two_terminals_print_what_the_page_shows(desk):
@@ -483,9 +538,7 @@ def test_relative_links_lead_somewhere(path):
 def test_index_links_every_user_page(index):
     path, docs = ROOT / index, ROOT / "docs"
     linked = {(path.parent / name).resolve() for name in re.findall(r"\]\((.+?)\)", prose(path))}
-    # The second page is only a pointer, which released error messages name.
-    unlisted = {docs / "README.md", docs / "python-servers.md"}
-    assert not {*docs.glob("*.md"), *docs.glob("reference/*.md")} - linked - unlisted
+    assert not {*docs.glob("*.md"), *docs.glob("reference/*.md")} - linked - {docs / "README.md"}
 
 
 def test_each_warning_has_the_heading_that_it_links_to():

@@ -45,7 +45,8 @@ def test_agent_saves_and_restores_its_files(node: Node, tmp_path: Path) -> None:
     shared, state = tmp_path / "shared", tmp_path / "state"
     files = ["-o", f"shared_file={native(shared)}", "-o", f"state_file={native(state)}"]
     run(CLI, "-a", node.address, "share", "color", "turquoise")
-    with running(command(CLI, "-c", "shop", "-a", node.address, "-o", "bind=:0", *files, "agent")):
+    network = ["-a", node.address, "-o", "bind=:0", "-o", "seal=off"]
+    with running(command(CLI, "-c", "shop", *network, *files, "agent")):
         until("the value is saved", lambda: shared.exists() and b"turquoise" in shared.read_bytes())
         until("the member is saved", lambda: state.exists() and node.address in state.read_text())
     with Node(cluster="shop", bind="127.0.0.1:0", shared_file=str(shared)) as restored:
@@ -55,7 +56,7 @@ def test_agent_saves_and_restores_its_files(node: Node, tmp_path: Path) -> None:
 def test_dual_stack_node_connects_to_ipv4_members(node: Node) -> None:
     program = (
         "import cluster_gossip, os, sys, time\n"
-        "node = cluster_gossip.Node(cluster='shop', bind=':0', seeds=sys.argv[1])\n"
+        "node = cluster_gossip.Node(cluster='shop', bind=':0', seal='off', seeds=sys.argv[1])\n"
         "node.wait_for_members(2)\n"
         "node.set('large', os.urandom(2_000_000))\n"
         "time.sleep(600)"

@@ -14,7 +14,7 @@ from cluster_gossip import Node
 from target import CLI, PATIENCE, PYTHON, command, running
 
 pytestmark = pytest.mark.skipif("TEST_NAMESPACE" not in os.environ, reason="use run.sh")
-AGENT = command(CLI, "-c", "shop", "-a", "lan+4710", "-o", "bind=:0", "agent")
+AGENT = command(CLI, "-c", "shop", "-a", "lan+4710", "-o", "bind=:0", "-o", "seal=off", "agent")
 
 # As on macOS, a dual-stack socket refuses to select an IPv4 multicast interface.
 MACOS_SOCKETS = """
@@ -66,7 +66,8 @@ def test_lan_behind_many_container_bridges() -> None:
     for number in range(30):
         add_interface(f"br{number}", f"172.18.{number}.1/24")
     add_interface("eth0", "192.168.1.5/24")
-    with running(AGENT), Node(cluster="shop", seeds="lan+4710", bind="192.168.1.5:0") as node:
+    settings = {"cluster": "shop", "seeds": "lan+4710", "bind": "192.168.1.5:0", "seal": "off"}
+    with running(AGENT), Node(**settings) as node:
         node.wait_for_members(2, PATIENCE)
 
 
@@ -82,7 +83,8 @@ def test_lan_between_macs(version: str, tmp_path: Path) -> None:
     way = "route add default dev en0" if version == "ipv4" else "addr add fe80::5/64 dev en0 nodad"
     ip("addr add fe80::1/64 dev lo", way)
     program = (
-        "import cluster_gossip as g; g.Node(cluster='shop', seeds='lan+4710').wait_for_members(2)"
+        "from cluster_gossip import Node\n"
+        "Node(cluster='shop', seeds='lan+4710', seal='off').wait_for_members(2)"
     )
     with running(AGENT, LD_PRELOAD=shim), running(
         command(PYTHON, "-c", program), LD_PRELOAD=shim

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use cluster_gossip::error::Code;
+use cluster_gossip::error::Status;
 use cluster_gossip::ffi;
 use cluster_gossip::model::event::{Level, kind, view_change};
 use cluster_gossip::model::{MemberStatus, NodeState, ReplyStatus};
@@ -51,8 +51,8 @@ fn constants() -> BTreeMap<String, (i64, String)> {
 fn header_statuses_match_table_and_texts() {
     let mut constants = constants();
     constants.retain(|name, _| name == "GOSSIP_OK" || name.starts_with("GOSSIP_ERR_"));
-    assert_eq!(constants.len(), Code::all().count());
-    for status in Code::all() {
+    assert_eq!(constants.len(), Status::ALL.len());
+    for status in Status::ALL.iter().copied() {
         let (number, sentence) = &constants[status.name()];
         assert_eq!(
             (*number, sentence.as_str()),
@@ -218,7 +218,6 @@ fn header_constants_match_library() {
     put("GOSSIP_JOB_ONCE", ffi::leader_job::GOSSIP_JOB_ONCE.into());
     put("GOSSIP_JOB_RETRY", ffi::leader_job::GOSSIP_JOB_RETRY.into());
     put("GOSSIP_JOB_NO_RETRY", ffi::leader_job::GOSSIP_JOB_NO_RETRY.into());
-    put("GOSSIP_JOIN_DEFAULTS", ffi::node::GOSSIP_JOIN_DEFAULTS.into());
     put("GOSSIP_JOIN_TIMEOUT_MS", ffi::node::GOSSIP_JOIN_TIMEOUT_MS.into());
     put("GOSSIP_GET_PARSED", ffi::state::GOSSIP_GET_PARSED.into());
     put("GOSSIP_SERVICE_CHECKED", ffi::services::GOSSIP_SERVICE_CHECKED.into());

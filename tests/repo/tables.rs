@@ -130,11 +130,14 @@ fn each_default_survives_text_and_back() {
             if row.name() != "profile" {
                 assert_eq!(shown, row.default_with(profile), "{} with {profile:?}", row.name());
             }
-            again.set(row.name(), &shown).unwrap();
+            // An empty secret is refused, because it is usually a variable that was not set.
+            if row.name() != "secret" {
+                again.set(row.name(), &shown).unwrap();
+            }
         }
         let mut again = again.settings().unwrap();
-        // The bootstrap rule distinguishes an explicit timeout from the same value by default.
-        assert!(std::mem::take(&mut again.is_bootstrap_timeout_explicit));
+        // Some rules distinguish an explicit value from the same value by default.
+        assert!(std::mem::take(&mut again.is_bind_explicit));
         assert!(std::mem::take(&mut again.is_message_grace_explicit));
         assert!(std::mem::take(&mut again.is_seal_explicit));
         assert!(std::mem::take(&mut again.is_leave_timeout_explicit));

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import json
 import re
-import runpy
 import shutil
 import subprocess
 import sys
@@ -95,6 +94,10 @@ def promtool(*arguments, text=""):
     assert done.returncode == 0, done.stdout + done.stderr
 
 
+def without_worker(series: str) -> str:
+    return re.sub(r',?worker="\d+"', "", series).replace("{}", "")
+
+
 def scraped(metrics, instance, fault=(None, None)):
     """Yields the series of a node. They are constant, except that of the fault."""
     # The .NET hosting package adds this gauge, and its tests check the name.
@@ -103,7 +106,7 @@ def scraped(metrics, instance, fault=(None, None)):
     for name, labels, value in re.findall(pattern, metrics, re.MULTILINE):
         yield {
             "series": f'cluster_gossip_{name}{{job="shop",instance="{instance}",{labels[1:-1]}}}',
-            "values": fault[1] if name + labels == fault[0] else f"{value}+0x20",
+            "values": fault[1] if without_worker(name + labels) == fault[0] else f"{value}+0x20",
         }
 
 
@@ -121,9 +124,8 @@ def expect(folder, series, results, interval="1m"):
 
 
 def test_metrics_follow_the_conventions(metrics):
-    # promtool wants seconds only, but a released name stays.
-    assert "\ncluster_gossip_load_lag_seconds 0\n" in metrics
-    promtool("check", "metrics", text=metrics.replace("load_lag_microseconds", "load_lag"))
+    assert re.search(r"\ncluster_gossip_load_lag_seconds{.*} 0\n", metrics)
+    promtool("check", "metrics", text=metrics)
 
 
 def test_flat_metrics_follow_the_conventions(metrics):
@@ -132,6 +134,7 @@ def test_flat_metrics_follow_the_conventions(metrics):
     with Node(cluster="monitoring", bind="127.0.0.1:0", id="a", prometheus_flat=True) as node:
         text = node.metrics_text()
     assert 'cluster_gossip_members_present{member="a"} 1' in text and text != metrics
+    # promtool wants seconds, but flat values are integers.
     promtool("check", "metrics", text=text.replace("load_lag_microseconds", "load_lag"))
 
 
@@ -153,7 +156,7 @@ def test_fault_raises_its_alert_only(metrics, tmp_path, alert):
 
 
 def test_findings_follow_the_conventions(findings):
-    promtool("check", "metrics", text=findings.replace("load_lag_microseconds", "load_lag"))
+    promtool("check", "metrics", text=findings)
 
 
 def test_lasting_findings_raise_alerts_that_name_the_culprit(findings, tmp_path):
@@ -223,11 +226,11 @@ def test_incident_raises_one_alert(
     faults, alert = INCIDENTS[incident]
     pattern = r"^cluster_gossip_((?:service_endpoints|schedule_).*) (\S+)$"
     found = re.findall(pattern, findings, re.MULTILINE)
-    assert faults.keys() <= dict(found).keys()
+    assert faults.keys() <= {without_worker(name) for name, _ in found}
     series = [
         {
             "series": f'cluster_gossip_{name[:-1]},job="shop",instance="{instance}"}}',
-            "values": faults.get(name, f"{value}x80"),
+            "values": faults.get(without_worker(name), f"{value}x80"),
         }
         for instance in instances
         for name, value in found
@@ -257,18 +260,12 @@ def test_workers_behind_one_port_give_true_rates_and_lasting_alerts(tmp_path: Pa
     expect(tmp_path, series, {FIRING: alerts, f"group(abs({rate} - 2) < 0.01)": ["{}"]}, "15s")
 
 
-def test_documented_worker_label_matches_that_of_level_2(metrics: str, tmp_path: Path) -> None:
+def test_every_series_has_the_port_as_its_worker_label() -> None:
     from cluster_gossip import Node
 
-    page = (ROOT / "docs/reference/metrics.md").read_text()
-    [recipe] = re.findall(r"```python\n(.*?)```", page, re.DOTALL)
-    (tmp_path / "recipe.py").write_text(recipe)
-    names = runpy.run_path(str(tmp_path / "recipe.py"))
-    for level, render in [(1, names["worker_metrics"]), (2, Node.metrics_text)]:
-        with Node(cluster="monitoring", bind="127.0.0.1:0", defaults=level) as node:
-            text, label = render(node), f'worker="{node.address.rpartition(":")[2]}"'
-        assert all(label in line for line in text.splitlines() if not line.startswith("#"))
-        promtool("check", "metrics", text=text.replace("load_lag_microseconds", "load_lag"))
+    with Node(cluster="monitoring", bind="127.0.0.1:0") as node:
+        text, label = node.metrics_text(), f'worker="{node.address.rpartition(":")[2]}"'
+    assert all(label in line for line in text.splitlines() if not line.startswith("#"))
 
 
 # The alerts that fire together: the cause, and then its symptoms. A finding's kind follows a colon.

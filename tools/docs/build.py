@@ -82,8 +82,6 @@ def copy_pages() -> None:
     summary = summary.replace("(docs/adr/README.md)\n", f"(docs/adr/README.md)\n{decisions}")
     names = set(LINK.findall(summary))
     written = set(run("git", "ls-files", "docs/*.md").split()) - {"docs/site/SUMMARY.md"}
-    # Only a pointer, kept because released error messages name this path.
-    written.remove("docs/python-servers.md")
     if missing := written - names:
         raise SystemExit(f"docs/site/SUMMARY.md lacks {', '.join(sorted(missing))}")
     PAGES.mkdir(parents=True)

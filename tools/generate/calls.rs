@@ -18,7 +18,6 @@ const OPTIONAL: &[(&str, &[&str])] = &[
     ("gossip_request_by_key", &["type_url"]),
     ("gossip_send_by_key", &["type_url"]),
     ("gossip_watch_request_by_key", &["type_url"]),
-    ("gossip_filter_check", &["member", "key"]),
     ("gossip_subscribe", &["member", "key"]),
     ("gossip_subscribe_queue", &["member", "key"]),
     ("gossip_subscribe_queue_with", &["member", "key"]),
@@ -30,7 +29,6 @@ const OPTIONAL: &[(&str, &[&str])] = &[
     ("gossip_watch_node", &["name"]),
     ("gossip_owners", &["tag"]),
     ("gossip_owns", &["tag"]),
-    ("gossip_owners_check", &["tag"]),
     ("gossip_owners_queue", &["tag"]),
     ("gossip_owners_subscribe", &["tag"]),
 ];

@@ -157,7 +157,7 @@ const BEGIN: &str = "\
  *     int main(void) {
  *         gossip_node node;
  *         gossip_sub sub;
- *         gossip_status status = gossip_open_text(\"defaults=2\", &node, NULL, 0);
+ *         gossip_status status = gossip_open_text(\"cluster=hello\", &node, NULL, 0);
  *         if (status) return puts(gossip_last_error(status)), 1;
  *         gossip_subscribe(node, GOSSIP_EVENT_ENTRY_CHANGED, NULL, \"greeting\", GOSSIP_NUL,
  *                          GOSSIP_SUB_INITIAL, on_event, NULL, NULL, &sub);

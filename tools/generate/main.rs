@@ -102,7 +102,6 @@ fn files() -> Vec<(&'static str, String)> {
         ("bindings/node/src/generated/settings.ts", node::settings()),
         ("docs/configuration.md", tables::configuration()),
         ("docs/reference/settings.md", tables::settings()),
-        ("docs/reference/defaults.md", tables::defaults()),
         ("docs/status.md", tables::statuses()),
     ];
     #[cfg(feature = "proto")]

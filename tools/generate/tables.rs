@@ -1,14 +1,12 @@
 //! The pages of `docs/` on settings and statuses.
 
 use cluster_gossip::config::Profile;
-use cluster_gossip::config::defaults::CHANGES;
 use cluster_gossip::config::table::{GROUPS, Group, ROWS, Setting, find};
-use cluster_gossip::error::Code;
+use cluster_gossip::error::Status;
 
 /// The settings that most applications use. Each gets a section, in this order.
-const COMMON: [&str; 16] = [
+const COMMON: [&str; 15] = [
     "cluster",
-    "defaults",
     "bind",
     "seeds",
     "advertise",
@@ -44,12 +42,6 @@ pub fn settings() -> String {
     include_str!("settings.md.in")
         .replace("{all}\n", &all_settings())
         .replace("{profiles}\n", &profiles())
-}
-
-/// `docs/reference/defaults.md`.
-pub fn defaults() -> String {
-    let rows = CHANGES.iter().map(|change| format!("| {} |\n", change.columns.join(" | ")));
-    include_str!("defaults.md.in").replace("{changes}\n", &rows.collect::<String>())
 }
 
 /// A table of the common settings, and a section for each.
@@ -130,7 +122,7 @@ pub fn statuses() -> String {
          [Troubleshooting](troubleshooting.md#a-call-fails) has fixes for the common errors.\n\n\
          | Code | Name | Meaning | Retryable |\n| ---: | --- | --- | --- |\n",
     );
-    for status in Code::all() {
+    for status in Status::ALL.iter().copied() {
         let retry = if status.can_retry() { "yes" } else { "" };
         page +=
             &format!("| {} | `{}` | {} | {retry} |\n", status.code(), status.name(), status.text());

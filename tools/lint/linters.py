@@ -29,8 +29,6 @@ SLOW_MODULES = (
     "benches/jobs/",
     "benches/servers/go/",
 )
-# Programs of the releases never change, so `make test` does not lint them again.
-FROZEN = "tests/compat/releases/"
 # Only `make test-all` builds and lints these programs.
 SLOW_EXAMPLES = ("examples/basics/", "examples/opentelemetry/")
 CLANG_TIDY = ROOT / "build/venv-clang-tidy/bin/clang-tidy"
@@ -230,7 +228,7 @@ def files_of_repository(has_go: bool) -> Iterator[Path]:
         sys.exit(f"{UNLINTED} lists {', '.join(gone)}: correct or remove the line")
     left_out = tuple(filter(is_left_out, SLOW_MODULES)) if has_go else ()
     for name in map(str, all_files()):
-        if name.startswith((FROZEN, *SLOW_EXAMPLES)) and not os.environ.get("TEST_ALL"):
+        if name.startswith(SLOW_EXAMPLES) and not os.environ.get("TEST_ALL"):
             continue
         if name.startswith(left_out) and name.endswith(".go"):
             continue

@@ -3,7 +3,7 @@ module incident-worker
 go 1.26.0
 
 require (
-	github.com/cluster-gossip/cluster-gossip/bindings/go v0.4.0
+	github.com/cluster-gossip/cluster-gossip/bindings/go v0.5.0
 	github.com/nats-io/nats.go v1.49.0
 	github.com/redis/go-redis/v9 v9.18.0
 	go.etcd.io/etcd/client/v3 v3.7.5

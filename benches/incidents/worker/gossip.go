@@ -8,14 +8,13 @@ import (
 	"github.com/cluster-gossip/cluster-gossip/bindings/go"
 )
 
-// gossip has the settings of the backplane adapters, and sends like their "ordered" option. The
-// explicit message_grace lets requests ride out an outage too.
+// gossip has the default settings, and waits for each send as the backplane adapters do. It runs
+// without encryption, because the servers run without TLS.
 type gossip struct{ node *clustergossip.Node }
 
 func openGossip(_ string, seeds []string) system {
 	return gossip{must(clustergossip.Open(clustergossip.Config{
-		"cluster": "incidents", "backplane": "on", "message_grace": "90s",
-		"seeds": strings.Join(seeds, ","),
+		"cluster": "incidents", "seal": "off", "seeds": strings.Join(seeds, ","),
 	}))}
 }
 

@@ -3,7 +3,7 @@ module servers-bench
 go 1.24.0
 
 require (
-	github.com/cluster-gossip/cluster-gossip/bindings/go v0.4.0
+	github.com/cluster-gossip/cluster-gossip/bindings/go v0.5.0
 	github.com/nats-io/nats.go v1.49.0
 	github.com/redis/go-redis/v9 v9.18.0
 )

@@ -12,17 +12,6 @@ inline namespace CLUSTER_GOSSIP_FORM {
 // A timeout is not an error: it yields false or no value, and `why` gets the reason.
 namespace detail::c {
 
-/// Finds a setting by its name, and writes its index for the functions below.
-inline result<std::size_t>
-gossip_setting_find(const c_string &name) {
-    if (auto r = ready(); !r) return r.error();
-    if (!name.is_valid()) return name.refusal("the name");
-    std::size_t c_index{};
-    const auto status = CLUSTER_GOSSIP_C(gossip_setting_find)(name.get(), &c_index, nullptr, 0);
-    if (status != GOSSIP_OK) return last_error(status);
-    return c_index;
-}
-
 /// Makes a configuration with all settings at their defaults.
 inline result<gossip_config>
 gossip_config_new() {
@@ -284,18 +273,6 @@ gossip_wait_synced(gossip_node node, milliseconds timeout_ms, std::string *why =
     return true;
 }
 
-/// Explains why a wait has failed: what is missing, and what the seeds answer.
-inline result<void>
-gossip_wait_explain(gossip_node node, std::int32_t wait, c_number<std::size_t> alive,
-        c_number<std::int64_t> waited_ms) {
-    if (!alive.is_valid()) return alive.refusal("the alive");
-    if (!waited_ms.is_valid()) return waited_ms.refusal("the waited_ms");
-    const auto status = CLUSTER_GOSSIP_C(gossip_wait_explain)(node, wait, alive.get(),
-        waited_ms.get(), nullptr, 0);
-    if (status != GOSSIP_OK) return last_error(status);
-    return {};
-}
-
 /// Describes the node in a page of text for people: id, addresses, seeds, members, dropped packets
 /// by cause.
 inline result<std::string>
@@ -530,16 +507,7 @@ gossip_delete(gossip_node node, std::string_view key) {
     return {};
 }
 
-/// Like gossip_delete, with an errbuf that names the key.
-inline result<void>
-gossip_delete_with(gossip_node node, std::string_view key) {
-    const auto status = CLUSTER_GOSSIP_C(gossip_delete_with)(node, data(key), length(key),
-        nullptr, 0);
-    if (status != GOSSIP_OK) return last_error(status);
-    return {};
-}
-
-/// Like gossip_delete_with.
+/// Like gossip_delete.
 inline result<std::uint64_t>
 gossip_delete_seq(gossip_node node, std::string_view key) {
     std::uint64_t c_seq{};
@@ -623,15 +591,6 @@ gossip_journal_get(gossip_node node, const c_string &member, std::string_view ke
 }
 
 /// Deletes a journal of this node with all its entries.
-inline result<void>
-gossip_journal_delete(gossip_node node, std::string_view key) {
-    const auto status = CLUSTER_GOSSIP_C(gossip_journal_delete)(node, data(key), length(key),
-        nullptr, 0);
-    if (status != GOSSIP_OK) return last_error(status);
-    return {};
-}
-
-/// Like gossip_journal_delete.
 inline result<std::uint64_t>
 gossip_journal_delete_seq(gossip_node node, std::string_view key) {
     std::uint64_t c_seq{};
@@ -700,19 +659,6 @@ gossip_roster(gossip_node node) {
     const auto status = CLUSTER_GOSSIP_C(gossip_roster)(node, &c_version, &c_out, nullptr, 0);
     if (status != GOSSIP_OK) return last_error(status);
     return std::tuple(c_version, cluster_gossip::entries(c_out));
-}
-
-/// Checks the arguments that name events or entries, as in gossip_subscribe, without a node: errbuf
-/// says which of them is wrong.
-inline result<void>
-gossip_filter_check(std::uint32_t kinds, const c_string &member,
-        std::optional<std::string_view> key, std::uint32_t flags) {
-    if (auto r = ready(); !r) return r.error();
-    if (!member.is_valid()) return member.refusal("the member's id");
-    const auto status = CLUSTER_GOSSIP_C(gossip_filter_check)(kinds, member.get(), data(key),
-        length(key), flags, nullptr, 0);
-    if (status != GOSSIP_OK) return last_error(status);
-    return {};
 }
 
 /// Subscribes a callback to events of a node.
@@ -1008,18 +954,6 @@ gossip_owns(gossip_node node, bytes_view key, c_number<std::size_t> count, const
     return c_place;
 }
 
-/// Fails as gossip_owners would with these arguments, and errbuf says why.
-inline result<void>
-gossip_owners_check(gossip_node node, c_number<std::size_t> count, const c_string &tag,
-        std::uint32_t flags) {
-    if (!count.is_valid()) return count.refusal("the owner count");
-    if (!tag.is_valid()) return tag.refusal("the tag");
-    const auto status = CLUSTER_GOSSIP_C(gossip_owners_check)(node, count.get(), tag.get(), flags,
-        nullptr, 0);
-    if (status != GOSSIP_OK) return last_error(status);
-    return {};
-}
-
 /// Subscribes a callback to GOSSIP_EVENT_OWNERS.
 template <class Callback>
 inline result<gossip_sub>
@@ -1155,14 +1089,6 @@ gossip_stop_jobs(gossip_node node, milliseconds timeout_ms, std::string *why = n
     if (has_timed_out(status, why)) return false;
     if (status != GOSSIP_OK) return last_error(status);
     return true;
-}
-
-/// Lets the leases of plain candidates run out when the node leaves, instead of releasing them.
-inline result<void>
-gossip_abandon_leases(gossip_node node) {
-    const auto status = CLUSTER_GOSSIP_C(gossip_abandon_leases)(node);
-    if (status != GOSSIP_OK) return last_error(status);
-    return {};
 }
 
 /// Registers a scheduled job.

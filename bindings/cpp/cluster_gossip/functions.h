@@ -13,7 +13,6 @@
     X(gossip_abi_version) \
     X(gossip_version) \
     X(gossip_setting_count) \
-    X(gossip_setting_find) \
     X(gossip_setting_name) \
     X(gossip_setting_type) \
     X(gossip_setting_unit) \
@@ -48,7 +47,6 @@
     X(gossip_close_nowait) \
     X(gossip_wait_for_members) \
     X(gossip_wait_synced) \
-    X(gossip_wait_explain) \
     X(gossip_describe) \
     X(gossip_snapshot) \
     X(gossip_offsets) \
@@ -73,7 +71,6 @@
     X(gossip_set_int) \
     X(gossip_set_double) \
     X(gossip_delete) \
-    X(gossip_delete_with) \
     X(gossip_delete_seq) \
     X(gossip_get) \
     X(gossip_get_own) \
@@ -99,7 +96,6 @@
     X(gossip_append) \
     X(gossip_append_plain) \
     X(gossip_journal_get) \
-    X(gossip_journal_delete) \
     X(gossip_journal_delete_seq) \
     X(gossip_merge) \
     X(gossip_merge_queue) \
@@ -131,7 +127,6 @@
     X(gossip_topology_packed) \
     X(gossip_topology_free) \
     X(gossip_roster) \
-    X(gossip_filter_check) \
     X(gossip_subscribe) \
     X(gossip_subscribe_queue) \
     X(gossip_subscribe_queue_with) \
@@ -174,7 +169,6 @@
     X(gossip_wait_held) \
     X(gossip_owners) \
     X(gossip_owns) \
-    X(gossip_owners_check) \
     X(gossip_owners_subscribe) \
     X(gossip_owners_queue) \
     X(gossip_watch_leader) \
@@ -189,7 +183,6 @@
     X(gossip_term_done) \
     X(gossip_job_stop) \
     X(gossip_stop_jobs) \
-    X(gossip_abandon_leases) \
     X(gossip_watch_schedule) \
     X(gossip_term_slot) \
     X(gossip_service_register) \

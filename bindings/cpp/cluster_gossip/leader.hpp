@@ -58,8 +58,9 @@ struct tenure {
 
 }  // namespace detail
 
-/// One term in which this node leads. The node resigns when this object and its candidate are both
-/// destroyed, so end the work first.
+/// One term in which this node leads. As for a leader job, the node holds the lease while the work
+/// runs, and waits for the work when it leaves. Destroying this object tells the node that the work
+/// has ended. The node resigns when this object and its candidate are both destroyed.
 class leadership {
 public:
     /// Grows from one leader to the next. Give it to your database, so that it can refuse the
@@ -92,10 +93,12 @@ private:
     std::unique_ptr<detail::tenure> it_;
 };
 
-/// This node as a candidate under one name; made by node::candidate. It stays one after a term.
+/// A leader job whose terms you take yourself; made by node::candidate. The node campaigns again
+/// after each term.
 class candidate {
 public:
     /// Waits until this node leads. Returns none on timeout; explain() says what is missing.
+    /// The call also tells the node that the previous work has ended.
     ///
     /// `on_end` is called once, and must not throw: as a callback of the node when the term ends,
     /// or else by the destructor of the result, before the node resigns. If the term ends during

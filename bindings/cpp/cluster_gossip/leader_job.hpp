@@ -13,11 +13,11 @@ struct job_options {
     std::int64_t quorum = quorum_auto;  ///< or a fixed quorum; 0: no vote
     milliseconds lease{0};              ///< 500 ms to 60 s; 0 for 3 s
     milliseconds watchdog{0};  ///< ends a term without report_progress for this long; 0 for none
-    /// Keeps the job running when its work throws. The node logs the exception, releases the lease,
-    /// and campaigns again after a backoff of 1 s that doubles up to 30 s. Not for run_if_elected.
-    /// With the setting defaults=2, this is the default.
-    bool retry = false;
-    bool no_retry = false;  ///< lets an exception end the job even with defaults=2; retry wins
+    bool retry = false;        ///< states the default, and overrides no_retry
+    /// Lets an exception of the work end the job. By default, the node logs the exception, releases
+    /// the lease, and campaigns again after a backoff of 1 s that doubles up to 30 s.
+    /// run_if_elected never retries.
+    bool no_retry = false;
 };
 
 /// The work for one term. It must return promptly when leadership::wait_end returns true.
@@ -44,8 +44,7 @@ private:
     template <class N>
     friend class running_jobs;
     friend class scheduled_job;
-    leader_job(gossip_node owner, gossip_watch seat, bool retries)
-        : seat_(owner, seat), retries_(retries) {}
+    leader_job(gossip_node owner, gossip_watch seat) : seat_(owner, seat) {}
 
     /// Returns whether the work has run.
     result<bool> run_terms(const leader_work &work, milliseconds timeout,
@@ -71,10 +70,9 @@ private:
         } catch (...) {
             // Thread cancellation unwinds without a C++ exception, and must not be stopped.
             if (!std::current_exception()) throw;
-            if (!report_failure(lead, "an exception of an unknown type") || !retries_) throw;
+            if (!report_failure(lead, "an exception of an unknown type")) throw;
         }
 #else
-        static_cast<void>(retries_);
         work(lead);
 #endif
     }
@@ -87,7 +85,6 @@ private:
     }
 
     candidate seat_;
-    bool retries_;
 };
 
 /// Methods of node about leader jobs. N is node.
@@ -97,9 +94,8 @@ public:
     /// Calls `work` on this thread whenever this node leads, until the node leaves or is closed.
     ///
     /// Once the work has returned, the node releases the lease and campaigns again, also after a
-    /// ban is lifted. An exception of the work is logged. It also ends the call, unless the job
-    /// is retried (see job_options) or the term was already lost. For periodic work, prefer
-    /// try_schedule.
+    /// ban is lifted. An exception of the work is logged. It ends the call only with no_retry, and
+    /// only if the term was not already lost. For periodic work, prefer try_schedule.
     result<void> try_run_as_leader(std::string_view name, job_options how,
                                    const leader_work &work) {
         const auto job = watch_job(name, how, 0);
@@ -126,13 +122,11 @@ private:
     result<cluster_gossip::leader_job> watch_job(std::string_view name, job_options how,
                                                  std::uint32_t flags) {
         const gossip_node owner = static_cast<const N *>(this)->raw();
-        if (how.retry) flags |= std::uint32_t{GOSSIP_JOB_RETRY};
-        else if (how.no_retry) flags |= std::uint32_t{GOSSIP_JOB_NO_RETRY};
-        const bool retries = how.retry || (!how.no_retry && detail::has_level_2(owner));
+        if (how.no_retry && !how.retry) flags |= std::uint32_t{GOSSIP_JOB_NO_RETRY};
         return detail::then(
             detail::c::gossip_watch_job(owner, name, detail::c_quorum(how.quorum),
                                         how.lease.count(), how.watchdog.count(), flags),
-            [&](auto seat) { return cluster_gossip::leader_job(owner, seat, retries); });
+            [&](auto seat) { return cluster_gossip::leader_job(owner, seat); });
     }
 };
 

@@ -76,8 +76,8 @@ public:
         return detail::as<subscription>(
             detail::c::gossip_listen(self(), topic, flags(how), std::move(callback)));
     }
-    /// Replies to each request with handler(const entry &). An exception fails the request. With
-    /// the setting defaults=2, it is also printed to standard error.
+    /// Replies to each request with handler(const entry &). An exception fails the request, and
+    /// is printed to standard error.
     template <class F>
     result<subscription> try_on_request(std::string_view topic, F handler) {
         auto serve = [id = self(), f = std::move(handler)](const entry &it) mutable noexcept {
@@ -92,10 +92,10 @@ public:
                 if (auto r = answer(id, number, detail::view_of(f(it))); !r) fail(r.error().what());
 #if CLUSTER_GOSSIP_EXCEPTIONS
             } catch (const std::exception &thrown) {
-                log_exception(id);
+                log_exception();
                 fail(thrown.what());
             } catch (...) {
-                log_exception(id);
+                log_exception();
                 fail("the handler threw an exception");
             }
 #endif
@@ -196,8 +196,7 @@ private:
         return detail::encoded(
             content, [&](auto... parts) { return detail::c::gossip_reply(id, number, parts...); });
     }
-    static void log_exception(gossip_node id) {
-        if (!detail::has_level_2(id)) return;
+    static void log_exception() {
         const auto what = detail::text_of(std::current_exception());
         detail::print_warning("a request handler has failed: " + what);
     }

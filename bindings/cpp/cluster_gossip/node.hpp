@@ -39,8 +39,8 @@ public:
     using name_and_value = std::pair<std::string_view, std::string_view>;
 
     /// Opens a node for a service, and waits until it is synced with the named cluster. The node
-    /// has defaults=2, then the CLUSTER_GOSSIP_* variables, then the overrides. It prints its
-    /// warnings to standard error. GOSSIP_ERR_TIMEOUT says why it is not synced after 15 s.
+    /// reads the CLUSTER_GOSSIP_* variables and then the overrides. It prints its warnings
+    /// to standard error. GOSSIP_ERR_TIMEOUT says why it is not synced after 15 s.
     static result<node> try_join(std::string_view cluster,
                                  const std::vector<name_and_value> &overrides = {}) {
         const auto settings = join_settings(cluster, overrides);
@@ -60,7 +60,8 @@ public:
         return opened;
     }
     /// Opens a node: binds its sockets and starts to join the cluster, without waiting for a peer.
-    /// Use try_wait_synced or event_kind::node_state to see when it has joined. Prefer try_join.
+    /// Use try_wait_synced or event_kind::node_state to see when it has joined. Needs the setting
+    /// cluster or bind. Prefer try_join.
     static result<node> try_open(std::initializer_list<name_and_value> settings) {
         auto c = config::try_create();
         if (!c) return c.error();
@@ -136,11 +137,10 @@ public:
     /// it returns, no callback of the node runs any more. Inside a callback of this node it does
     /// not wait for the end. Succeeds if the node is closed already.
     ///
-    /// It first calls try_withdraw, and waits for running jobs: up to 25 s with defaults=2, and
-    /// otherwise up to leave_timeout.
+    /// It first calls try_withdraw, and waits for running jobs and held terms: up to 25 s, or
+    /// leave_timeout if that is set.
     result<void> try_close() {
         gossip_withdraw(id_.get());
-        gossip_abandon_leases(id_.get());
         gossip_leave(id_.get(), -1);
         return try_kill();
     }
@@ -186,8 +186,9 @@ public:
     /// db1:4711: no answer". Empty if the wait would succeed now. wait: GOSSIP_WAIT_*. alive: as
     /// in wait_for_members.
     std::string explain_wait(std::int32_t wait, std::size_t alive = 0) const {
-        const auto found = detail::c::gossip_wait_explain(raw(), wait, alive, -1);
-        return found ? "" : std::string(found.error().message());
+        const auto made = detail::c::gossip_watch_node(raw(), wait, alive, std::nullopt);
+        if (!made) return std::string(made.error().message());
+        return detail::explain(detail::watch(*made).get());
     }
 
     // ---- members ----
@@ -308,8 +309,6 @@ private:
                                         std::vector<name_and_value> overrides) {
         auto c = config::try_create();
         if (!c) return c;
-        if (auto r = c->try_set("defaults", std::to_string(GOSSIP_JOIN_DEFAULTS)); !r)
-            return r.error();
         if (auto r = c->try_read_env(); !r) return r.error();
         overrides.emplace_back("cluster", cluster);
         for (const auto &[name, text] : overrides)

@@ -38,7 +38,7 @@ private:
     template <class N>
     friend class scheduling;
     scheduled_job(gossip_node owner, gossip_watch seat, leader_work work) {
-        leader_job job(owner, seat, true);
+        leader_job job(owner, seat);
         it_.reset(new detail::background{job.seat_.seat_, CLUSTER_GOSSIP_C(gossip_job_stop)});
         it_->thread = std::make_unique<std::thread>(run, std::move(job), std::move(work));
     }

@@ -25,7 +25,7 @@ public:
         return put("tags", setting_text(value));
     }
     /// Local address to listen on for UDP and TCP, such as :4711, 10.0.0.7:4711 or db1:4711.
-    /// Default: none. Allowed: IP, name, interface or subnet, and ports.
+    /// Default: 127.0.0.1:4711-4774. Allowed: IP, name, interface or subnet, and ports.
     result<void> try_bind(std::string_view value) { return put("bind", setting_text(value)); }
     /// Address that other members use to reach this node. Default: none. Allowed: IP, name,
     /// interface or subnet, and a port.
@@ -333,7 +333,7 @@ public:
         return put("registry_ttl", setting_text(value));
     }
     /// How long messages are still queued for a listener that was declared dead without evidence
-    /// that its process has exited. Default: 0ms. Allowed: 0ms..24h.
+    /// that its process has exited. Default: 90s. Allowed: 0ms..24h.
     result<void> try_message_grace(std::chrono::milliseconds value) {
         return put("message_grace", setting_text(value));
     }
@@ -343,7 +343,8 @@ public:
     /// Makes sends and requests fail with GOSSIP_ERR_NOT_READY while this node knows no member
     /// without this setting. Default: off. Allowed: on off.
     result<void> try_require_peer(bool value) { return put("require_peer", setting_text(value)); }
-    /// Level of the default behavior. Default: 1. Allowed: 1..2.
+    /// Selects the defaults, of which there is only one set, so no program needs it. Default: 2.
+    /// Allowed: 2..2.
     result<void> try_defaults(std::uint64_t value) { return put("defaults", setting_text(value)); }
     /// File that holds the secret, such as a Docker or Kubernetes secret, as an alternative to
     /// secret. Default: none. Allowed: path of a file.

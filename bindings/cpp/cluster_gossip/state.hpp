@@ -53,7 +53,8 @@ public:
     /// Deletes one of this node's entries. GOSSIP_ERR_NOT_FOUND if there is none. Not named delete,
     /// because that is a keyword.
     result<void> try_erase(std::string_view key) {
-        return detail::c::gossip_delete_with(self(), key);
+        if (const auto erased = try_erase_seq(key); !erased) return erased.error();
+        return {};
     }
     /// Like try_erase. Returns the sequence number of the deletion, for wait_held.
     result<std::uint64_t> try_erase_seq(std::string_view key) {
@@ -121,8 +122,8 @@ public:
     }
     /// Reads a shared value as the type of `fallback`: bool, an integer type, double, or a string,
     /// which is returned as std::string. Returns the fallback if there is no value, if the value
-    /// does not fit the type, or if the node is not synced yet. With the setting defaults=2, a text
-    /// that spells a boolean or a number fits that type.
+    /// does not fit the type, or if the node is not synced yet. A text that spells a boolean or a
+    /// number fits that type.
     template <class V, class T = std::conditional_t<std::is_arithmetic_v<V>, V, std::string>>
     result<T> try_shared_value(std::string_view key, const V &fallback) const {
         const auto found = try_get_shared(key);
@@ -177,7 +178,8 @@ public:
     }
     /// Deletes a journal of this node with all its entries. GOSSIP_ERR_NOT_FOUND if there is none.
     result<void> try_erase_journal(std::string_view key) {
-        return detail::c::gossip_journal_delete(self(), key);
+        if (const auto erased = try_erase_journal_seq(key); !erased) return erased.error();
+        return {};
     }
     /// Like try_erase_journal. Returns the sequence number of the deletion, for wait_held.
     result<std::uint64_t> try_erase_journal_seq(std::string_view key) {

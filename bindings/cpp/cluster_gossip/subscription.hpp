@@ -215,12 +215,6 @@ result<subscription> listen(gossip_watch to, std::uint32_t what, F call) {
     return as<subscription>(c::gossip_watch_subscribe(to, what, make_callback(std::move(call))));
 }
 
-/// Whether the node's setting `defaults` is at least 2.
-inline bool has_level_2(gossip_node of) {
-    const auto level = c::gossip_setting_get(of, "defaults");
-    return level && *level != "1";
-}
-
 inline void print_warning(std::string_view text) noexcept {
     static_cast<void>(std::fprintf(stderr, "cluster_gossip: warning: %.*s\n",
                                    static_cast<int>(text.size()), data(text)));

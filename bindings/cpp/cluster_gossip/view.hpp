@@ -22,8 +22,7 @@ struct view_handlers {
     /// Gets the last delivered version of an entry that was deleted or has expired, or whose owner
     /// has died, left, restarted or was banned.
     std::function<void(const event &)> removed = nullptr;
-    /// Gets their exceptions. Without it, an exception ends the program, as in a noexcept function.
-    /// With the setting defaults=2, it is printed to standard error instead.
+    /// Gets their exceptions. Without it, they are printed to standard error.
     std::function<void(std::exception_ptr)> on_error = nullptr;
 };
 
@@ -169,10 +168,8 @@ private:
             if (!found && found.status() != GOSSIP_ERR_NOT_READY) return found.error();
             return made;
         }
-        auto report = [on_error = std::move(handlers.on_error),
-                       logs = detail::has_level_2(made.node_)](const std::exception_ptr &thrown) {
+        auto report = [on_error = std::move(handlers.on_error)](const std::exception_ptr &thrown) {
             if (on_error) return on_error(thrown);
-            if (!logs) std::terminate();
             detail::print_warning("a view handler has failed: " + detail::text_of(thrown));
         };
         auto call = [to = std::move(handlers)](const event &change) {

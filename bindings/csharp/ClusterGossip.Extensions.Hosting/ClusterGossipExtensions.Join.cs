@@ -2,7 +2,6 @@ using System;
 using System.Diagnostics.CodeAnalysis;
 using ClusterGossip;
 using ClusterGossip.Extensions.Hosting;
-using ClusterGossip.Interop;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Hosting;
 
@@ -16,9 +15,9 @@ namespace Microsoft.Extensions.DependencyInjection
         /// node's health checks.
         /// </summary>
         /// <remarks>
-        /// The node has <c>defaults</c> at level 2. It reads the variables <c>CLUSTER_GOSSIP_*</c>,
-        /// and the configuration section <c>Gossip</c>, which overrides them. The start fails if
-        /// the node is not synced after 15 s; see <see cref="GossipHostOptions.SyncTimeout"/>.
+        /// The node reads the variables <c>CLUSTER_GOSSIP_*</c>, and the configuration section
+        /// <c>Gossip</c>, which overrides them. The start fails if the node is not synced after
+        /// 15 s; see <see cref="GossipHostOptions.SyncTimeout"/>.
         /// </remarks>
         /// <param name="builder">The application's builder.</param>
         /// <param name="cluster">The name of the cluster, unless the section has one.</param>
@@ -31,11 +30,7 @@ namespace Microsoft.Extensions.DependencyInjection
             ArgumentException.ThrowIfNullOrEmpty(cluster);
             builder.Services.TryAddSingleton(new NodeService.JoinMarker());
             builder.Services
-                .AddClusterGossip(settings =>
-                {
-                    settings.SetDefault("defaults", Constants.JoinDefaults);
-                    (settings.Cluster, settings.ReadEnvironment) = (cluster, true);
-                })
+                .AddClusterGossip(settings => settings.Cluster = cluster)
                 .AddClusterGossip(builder.Configuration.GetSection("Gossip"))
                 .AddClusterGossip(configure)
                 .AddHealthChecks().AddClusterGossip();

@@ -19,9 +19,11 @@ namespace Microsoft.Extensions.DependencyInjection
         /// all services have stopped. A second call with the same name only adds settings.
         /// </summary>
         /// <remarks>
-        /// The host does not start if the settings are wrong. Log lines go to the host's loggers,
-        /// and the node's counters to the meter <c>ClusterGossip</c>. Prefer
-        /// <c>builder.AddClusterGossip(cluster)</c>, which also selects better defaults.
+        /// The node reads the variables <c>CLUSTER_GOSSIP_*</c>, unless you turn
+        /// <see cref="NodeSettings.ReadEnvironment"/> off. The host does not start if the settings
+        /// are wrong. Log lines go to the host's loggers, and the node's counters to the meter
+        /// <c>ClusterGossip</c>. For a single node, prefer
+        /// <c>builder.AddClusterGossip(cluster)</c>, which also adds the health checks.
         /// </remarks>
         /// <param name="services">The services.</param>
         /// <param name="configure">
@@ -51,6 +53,9 @@ namespace Microsoft.Extensions.DependencyInjection
             }
             if (!HasNode(services, key))
             {
+                // First, so that the application's earlier Configure calls can turn it off too.
+                services.Insert(0, ServiceDescriptor.Singleton<IConfigureOptions<NodeSettings>>(
+                    new ConfigureNamedOptions<NodeSettings>(key, it => it.ReadEnvironment = true)));
                 services.AddKeyedSingleton(key, (provider, _) => new NodeService(key, provider));
                 services.AddSingleton(new NodeService.Registration(key));
                 services.AddSingleton<IHostedService>(
@@ -81,7 +86,7 @@ namespace Microsoft.Extensions.DependencyInjection
 
         /// <summary>
         /// Adds a <see cref="Node"/> with settings from a section of the configuration. Prefer
-        /// <c>builder.AddClusterGossip(cluster)</c>, which also selects better defaults.
+        /// <c>builder.AddClusterGossip(cluster)</c>, which also adds the health checks.
         /// </summary>
         /// <param name="services">The services.</param>
         /// <param name="section">

@@ -28,14 +28,9 @@ namespace ClusterGossip.Extensions.Hosting
 
         /// <summary>
         /// Whether the node has the weight 0 until the application has started, so that no member
-        /// forwards requests to it before its server listens. At level 2 of <c>defaults</c>, it is
-        /// on unless you set it to false. Otherwise the default is false.
+        /// forwards requests to it before its server listens. Default: true.
         /// </summary>
-        public bool WarmUp
-        {
-            get => ExplicitWarmUp ?? false;
-            set => ExplicitWarmUp = value;
-        }
+        public bool WarmUp { get; set; } = true;
 
         /// <summary>
         /// Whether the node forms a private single-node cluster on the loopback interface, for
@@ -61,8 +56,6 @@ namespace ClusterGossip.Extensions.Hosting
         /// move to other members, as long as those can own them. Default: true.
         /// </summary>
         public bool Drain { get; set; } = true;
-
-        internal bool? ExplicitWarmUp { get; private set; }
 
         internal bool HasSyncTimeout => syncTimeout != null;
 

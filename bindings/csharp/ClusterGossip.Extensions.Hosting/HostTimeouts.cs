@@ -14,7 +14,7 @@ namespace ClusterGossip.Extensions.Hosting
         private const string HostOptionsService = "Microsoft.Extensions.Options.IOptions`1[["
             + HostOptions + "]], Microsoft.Extensions.Options";
 
-        /// <summary>The default ShutdownTimeout, of which five sixths are level 2's 25 s.</summary>
+        /// <summary>The default ShutdownTimeout, of which five sixths are a job's 25 s.</summary>
         private static readonly TimeSpan DefaultShutdown = TimeSpan.FromSeconds(30);
 
         /// <summary>The maximum of the setting <c>leave_timeout</c>.</summary>
@@ -27,7 +27,7 @@ namespace ClusterGossip.Extensions.Hosting
                 ? timeout
                 : Timeout.InfiniteTimeSpan;
 
-        /// <summary>A job's time to stop; null if the default of level 2 fits the host.</summary>
+        /// <summary>A job's time to stop; null if the node's default fits the host.</summary>
         internal static TimeSpan? JobStop(IServiceProvider services)
         {
             if (!(Read(services) is object options

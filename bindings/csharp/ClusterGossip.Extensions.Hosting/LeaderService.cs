@@ -24,37 +24,24 @@ namespace ClusterGossip.Extensions.Hosting
             (this.election, this.options) = (election, options);
         }
 
-        private bool Retries => options.ExplicitRetry ?? node.IsLevel2;
-
-        private bool CallsLifecycleMethods => options.ExplicitCallLifecycleMethods ?? node.IsLevel2;
-
         public override Task StopAsync(CancellationToken cancellationToken)
         {
             Task stop = base.StopAsync(cancellationToken);
             // A service that ignores its token must leave time for the other services to stop.
-            return isNodeJob && node.IsLevel2
-                ? Task.WhenAny(stop, node.StopJobsAsync(cancellationToken))
-                : stop;
+            return isNodeJob ? Task.WhenAny(stop, node.StopJobsAsync(cancellationToken)) : stop;
         }
 
         protected override async Task ExecuteAsync(CancellationToken stoppingToken)
         {
             ILeaderElection? elections = node.FindFor<ILeaderElection>(serviceType.Name);
-            // In this order, because reading the level runs the application's settings callbacks.
-            if (typeof(IHostedLifecycleService).IsAssignableFrom(serviceType)
-                && !CallsLifecycleMethods)
-            {
-                node.Log.LifecycleSkipped(serviceType.Name);
-            }
             if (elections == null)
             {
                 return;
             }
             isNodeJob = elections is Node;
             // StopAsync comes only after the web server has drained, which can take all the time.
-            CancellationToken signal = node.IsLevel2
-                ? services.GetService<IHostApplicationLifetime>()?.ApplicationStopping ?? default
-                : default;
+            CancellationToken signal =
+                services.GetService<IHostApplicationLifetime>()?.ApplicationStopping ?? default;
             // Never disposed of, because a fake election may return and still use the token.
             var stop = CancellationTokenSource.CreateLinkedTokenSource(stoppingToken, signal);
             try
@@ -98,7 +85,7 @@ namespace ClusterGossip.Extensions.Hosting
             {
                 await RunServiceAsync(lead, token).ConfigureAwait(false);
             }
-            catch (Exception error) when (Retries)
+            catch (Exception error) when (options.Retry)
             {
                 // The host never sees this exception, and the node's warning has no stack trace.
                 node.Log.LeaderServiceFailed(serviceType.Name, error);
@@ -112,7 +99,7 @@ namespace ClusterGossip.Extensions.Hosting
             await using var disposal = scope.ConfigureAwait(false);
             scope.ServiceProvider.GetRequiredService<CurrentTerm>().Lead = lead;
             var service = (IHostedService)scope.ServiceProvider.GetRequiredService(serviceType);
-            var staged = CallsLifecycleMethods ? service as IHostedLifecycleService : null;
+            var staged = options.CallLifecycleMethods ? service as IHostedLifecycleService : null;
             Task work = Task.CompletedTask;
             try
             {

@@ -83,11 +83,6 @@ namespace ClusterGossip.Extensions.Hosting
                 + " the cluster {Cluster} and can lead its jobs. In a test, set"
                 + " GossipHostOptions.Isolated");
 
-        private static readonly Action<ILogger, string, string, Exception?> NoLifecycle = Define(
-            LogLevel.Warning, new EventId(16, nameof(LifecycleSkipped)),
-            "{Node}: The leader service {Type} implements IHostedLifecycleService, but gets only"
-            + " StartAsync and StopAsync. Set CallLifecycleMethods in AddLeaderService");
-
         private static readonly Action<ILogger, string, string, Exception?> TermFailed = Define(
             LogLevel.Error, new EventId(17, nameof(LeaderServiceFailed)),
             "{Node}: The leader service {Type} failed");
@@ -116,11 +111,12 @@ namespace ClusterGossip.Extensions.Hosting
             Node = name.Length == 0 ? node.Name : name;
             node.HandlerFailed += (_, failure) =>
                 Failed(logger, Node, failure.Change.Kind, failure.Change.Key, failure.Exception);
-            node.Subscribe(new ChangeFilter { Kinds = ChangeKind.Log | ChangeKind.Warning }, line =>
+            ChangeFilter filter = new ChangeFilter { Kinds = ChangeKind.Log | ChangeKind.Warning };
+            node.SubscribeCall(filter, line =>
             {
                 writers.GetOrAdd((line.Target, line.Kind, line.Code), _ => Writer(line))(line.Text);
                 also?.Invoke(line);
-            });
+            }, also);
         }
 
         /// <summary>The most detailed level that the host's loggers want of any part.</summary>
@@ -164,8 +160,6 @@ namespace ClusterGossip.Extensions.Hosting
 
         internal void JoinedDespiteFake(string type, string cluster) =>
             Joined(logger, Node, type, cluster, null);
-
-        internal void LifecycleSkipped(string type) => NoLifecycle(logger, Node, type, null);
 
         internal void LeaderServiceFailed(string type, Exception error) =>
             TermFailed(logger, Node, type, error);

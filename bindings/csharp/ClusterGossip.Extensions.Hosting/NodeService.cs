@@ -3,12 +3,10 @@ using System.Collections.Concurrent;
 using System.Collections.Generic;
 using System.Diagnostics.CodeAnalysis;
 using System.Diagnostics.Metrics;
-using System.Globalization;
 using System.Linq;
 using System.Reflection;
 using System.Threading;
 using System.Threading.Tasks;
-using ClusterGossip.Interop;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
@@ -49,7 +47,6 @@ namespace ClusterGossip.Extensions.Hosting
         private readonly StopTracker? stops;
         private readonly NodeLog log;
         private readonly Lazy<Node> node;
-        private readonly Lazy<bool> isLevel2;
 
         /// <summary>Whether the host's join call has added this node.</summary>
         private readonly bool isJoin;
@@ -71,7 +68,6 @@ namespace ClusterGossip.Extensions.Hosting
             log = new NodeLog(services.GetService<ILoggerFactory>());
             node = new Lazy<Node>(Open);
             isJoin = name.Length == 0 && services.GetService<JoinMarker>() != null;
-            isLevel2 = new Lazy<bool>(ReadIsLevel2);
             lifetime = services.GetService<IHostApplicationLifetime>();
             stops = services.GetService<StopTracker>();
             // Only this comes after each step of each service, whatever their order. The host does
@@ -86,10 +82,7 @@ namespace ClusterGossip.Extensions.Hosting
 
         internal bool IsIsolated => options.Isolated;
 
-        /// <summary>Whether <c>defaults</c> is at least 2, even if the node is faked.</summary>
-        internal bool IsLevel2 => isLevel2.Value;
-
-        internal bool WarmsUp => (options.ExplicitWarmUp ?? IsLevel2) && lifetime != null;
+        internal bool WarmsUp => options.WarmUp && lifetime != null;
 
         internal bool IsStopping => lifetime?.ApplicationStopping.IsCancellationRequested == true;
 
@@ -192,7 +185,7 @@ namespace ClusterGossip.Extensions.Hosting
 
         /// <summary>Keeps the web server open until clients have stopped picking it.</summary>
         public Task StoppingAsync(CancellationToken cancellationToken) =>
-            node.IsValueCreated && IsLevel2 ? Node.BeginShutdownAsync() : Task.CompletedTask;
+            node.IsValueCreated ? Node.BeginShutdownAsync() : Task.CompletedTask;
 
         public Task StopAsync(CancellationToken cancellationToken)
         {
@@ -238,24 +231,7 @@ namespace ClusterGossip.Extensions.Hosting
                     settings[setting] = given[setting];
                 }
             }
-            // Not among the kept settings, because the level may come from any source.
-            settings.Defaults = IsLevel2 ? Constants.JoinDefaults : (int?)null;
             return settings;
-        }
-
-        private bool ReadIsLevel2()
-        {
-            try
-            {
-                string level = services.GetRequiredService<IOptionsMonitor<NodeSettings>>()
-                    .Get(name).Resolve("defaults");
-                return int.Parse(level, CultureInfo.InvariantCulture) >= Constants.JoinDefaults;
-            }
-            catch (Exception)
-            {
-                // Wrong settings are an error only for a node that opens with them.
-                return isJoin;
-            }
         }
 
         private static async Task LeaveAsync(Node node)
@@ -390,26 +366,6 @@ namespace ClusterGossip.Extensions.Hosting
             }
         }
 
-        /// <summary>Replicas that ignore their seeds and secret would all lead.</summary>
-        private void WarnOfIgnoredVariables(NodeSettings given)
-        {
-            // The variables are meant for the default node. A program may also pass them on itself.
-            if (name.Length != 0 || options.Isolated || given.ReadEnvironment)
-            {
-                return;
-            }
-            string[] ignored = GossipLibrary.Settings.Where(each => given[each.Name] == null)
-                .Select(each => "CLUSTER_GOSSIP_" + each.Name.ToUpperInvariant())
-                .Where(each => !string.IsNullOrEmpty(Environment.GetEnvironmentVariable(each)))
-                .ToArray();
-            if (ignored.Length != 0)
-            {
-                log.ConfigurationProblem($"This node ignores {string.Join(", ", ignored)}. To read"
-                    + " the variables, add it with builder.AddClusterGossip(cluster), or set"
-                    + " ReadEnvironment in the callback of AddClusterGossip");
-            }
-        }
-
         private IEnumerable<string> OtherBinds() => services.GetServices<Registration>()
             .Where(other => other.Name != name)
             .Select(other => services.GetRequiredKeyedService<NodeService>(other.Name).FutureBind())
@@ -445,12 +401,11 @@ namespace ClusterGossip.Extensions.Hosting
             using CancellationTokenSource grace = new CancellationTokenSource();
             using CancellationTokenRegistration link =
                 shutdownTimeout.Register(() => grace.CancelAfter(LeaveGrace));
-            CancellationToken limit = IsLevel2 ? grace.Token : shutdownTimeout;
             // Announces the departure also if no time is left.
-            await LeaveAsync(Node).WaitAsync(limit)
+            await LeaveAsync(Node).WaitAsync(grace.Token)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             meter?.Freeze();
-            if (!await Node.TryCloseAsync(limit).ConfigureAwait(false))
+            if (!await Node.TryCloseAsync(grace.Token).ConfigureAwait(false))
             {
                 log.StopTimedOut();
             }
@@ -478,10 +433,7 @@ namespace ClusterGossip.Extensions.Hosting
             // The host handles the signals. The node would close under the requests.
             settings.LeaveOnTermination &= lifetime == null;
             settings.SetDefault("log_level", log.LowestEnabled());
-            if (IsLevel2)
-            {
-                settings.SetDefault("leave_timeout", HostTimeouts.JobStop(services));
-            }
+            settings.SetDefault("leave_timeout", HostTimeouts.JobStop(services));
             string? weight = WarmsUp ? settings.Resolve(Drainer.Weight) : null;
             if (weight != null)
             {
@@ -492,7 +444,6 @@ namespace ClusterGossip.Extensions.Hosting
             {
                 log.Attach(opened, name, given.Log);
                 WarnIfReplaced(opened);
-                WarnOfIgnoredVariables(given);
                 if (Configurations.Any(source => source.Validation != null))
                 {
                     opened.AddGauge("cluster_gossip_config_rejected_keys",
@@ -533,11 +484,8 @@ namespace ClusterGossip.Extensions.Hosting
                     new Drainer(opened, log).Begin();
                 });
             }
-            if (IsLevel2)
-            {
-                // Does not wait for StoppingAsync, which another service can delay.
-                lifetime?.ApplicationStopping.Register(() => _ = opened.BeginShutdownAsync());
-            }
+            // Does not wait for StoppingAsync, which another service can delay.
+            lifetime?.ApplicationStopping.Register(() => _ = opened.BeginShutdownAsync());
         }
 
         /// <summary>Shows that the host's join call has added the default node.</summary>

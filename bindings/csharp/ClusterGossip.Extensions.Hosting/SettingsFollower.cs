@@ -30,6 +30,8 @@ namespace ClusterGossip.Extensions.Hosting
         /// <summary>Whether a removed setting may have another value than its default.</summary>
         private readonly bool hasOtherSources;
 
+        private readonly bool readsEnvironment;
+
         /// <summary>A level from another source, which replaces that of the filters.</summary>
         private readonly string? fixedLevel;
         private bool isDisposed;
@@ -46,7 +48,9 @@ namespace ClusterGossip.Extensions.Hosting
             factory = services.GetRequiredService<IOptionsFactory<NodeSettings>>();
             sections = services.GetServices<IConfigureOptions<GossipHostOptions>>()
                 .OfType<NodeSection>().Where(section => section.Name == name).ToArray();
-            hasOtherSources = given.HasExternalSources() || given["profile"] != null;
+            readsEnvironment = given.ReadEnvironment;
+            hasOtherSources = given["profile"] != null || HasVariable("profile")
+                || new NodeSettings(given) { ReadEnvironment = false }.HasExternalSources();
             applied = Texts(given);
             atStart = StartOnly(given);
             if (given[Level] == null && node.Setting(Level) != applied[Level])
@@ -82,6 +86,10 @@ namespace ClusterGossip.Extensions.Hosting
                 held = setting;
             }
         }
+
+        private bool HasVariable(string setting) => readsEnvironment
+            && Environment.GetEnvironmentVariables().Keys.Cast<string>()
+                .Contains("CLUSTER_GOSSIP_" + setting, StringComparer.OrdinalIgnoreCase);
 
         private Dictionary<string, string> Texts(NodeSettings settings)
         {
@@ -154,8 +162,8 @@ namespace ClusterGossip.Extensions.Hosting
         private bool Settle(string setting, string? text, List<string> reasons)
         {
             Setting? known = GossipLibrary.Settings.FirstOrDefault(each => each.Name == setting);
-            if (setting == held
-                || (known != null && (!known.IsLive || (text == null && hasOtherSources))))
+            bool isUncovered = text == null && (hasOtherSources || HasVariable(setting));
+            if (setting == held || (known != null && (!known.IsLive || isUncovered)))
             {
                 log.RestartNeeded(setting);
                 return true;

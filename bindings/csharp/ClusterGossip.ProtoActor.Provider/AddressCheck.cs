@@ -19,15 +19,15 @@ namespace ClusterGossip.ProtoActor.Provider
         private readonly Member self;
         private readonly ulong announcement;
         private HashSet<string> known = new HashSet<string>();
-        private bool failsStart;
+
+        // A conflict in the first roster throws.
+        private bool failsStart = true;
 
         /// <param name="node">The member's node.</param>
         /// <param name="self">The member.</param>
         /// <param name="announcement">The sequence number of the member's entry.</param>
-        /// <param name="failsStart">Whether a conflict in the first roster throws.</param>
-        internal AddressCheck(Node node, Member self, ulong announcement, bool failsStart) =>
-            (this.node, this.self, this.announcement, this.failsStart) =
-                (node, self, announcement, failsStart);
+        internal AddressCheck(Node node, Member self, ulong announcement) =>
+            (this.node, this.self, this.announcement) = (node, self, announcement);
 
         /// <summary>Logs each conflict once. Waits only if it may fail the start.</summary>
         internal async Task RunAsync(IEnumerable<Member> members, CancellationToken token)

@@ -1,6 +1,5 @@
 using System;
 using System.Collections.Generic;
-using System.Globalization;
 using System.Linq;
 using System.Threading;
 using System.Threading.Tasks;
@@ -36,7 +35,6 @@ namespace ClusterGossip.ProtoActor.Provider
             new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         private volatile Cluster? startedCluster;
         private TimeSpan stopTimeout = FallbackStopTimeout;
-        private bool isLevel2;
         private volatile bool stopped;
         private volatile bool stopsCluster;
         private volatile Exception? stopReason;
@@ -46,14 +44,15 @@ namespace ClusterGossip.ProtoActor.Provider
         /// Settings of the node; they are copied. <c>Bind</c> and <c>Seeds</c> are addresses of
         /// nodes, not those of Proto.Remote. The provider sets <c>Id</c>, <c>Observer</c> and
         /// <c>RosterKey</c>. <c>Cluster</c> and <c>Log</c> default to the cluster name and the log
-        /// of Proto.Actor. With <c>Defaults = 2</c>, <c>Weight</c> defaults to 0, the member
-        /// publishes its actor counts, and it does not start at the address of a running member.
+        /// of Proto.Actor. <c>Weight</c> defaults to 0.
         /// </param>
         public GossipProvider(NodeSettings settings)
         {
             ArgumentNullException.ThrowIfNull(settings);
             this.settings = new NodeSettings(settings);
             this.settings.Log ??= Log;
+            // Nothing would serve the keys that this node owns.
+            this.settings.SetDefault("weight", 0);
         }
 
         /// <summary>
@@ -93,7 +92,7 @@ namespace ClusterGossip.ProtoActor.Provider
         /// <returns>A task that ends when the member list is set.</returns>
         /// <exception cref="GossipException">
         /// The node cannot open, or is not admitted within the setting <c>roster_join_timeout</c>.
-        /// At level 2 of <c>defaults</c>, also if a running member has its Proto.Remote address.
+        /// Also if a running member has its Proto.Remote address.
         /// </exception>
         public Task StartMemberAsync(Cluster cluster) => StartAsync(cluster, false);
 
@@ -164,7 +163,7 @@ namespace ClusterGossip.ProtoActor.Provider
             try
             {
                 ActorMembers list = await JoinAsync(node, cluster, isClient).ConfigureAwait(false);
-                if (isLevel2 && !isClient)
+                if (!isClient)
                 {
                     _ = ActorCounts.PublishAsync(node, cluster);
                 }
@@ -192,14 +191,7 @@ namespace ClusterGossip.ProtoActor.Provider
             stopReason = null;
             try
             {
-                var all = new NodeSettings(settings);
-                isLevel2 = int.Parse(all.Resolve("defaults"), CultureInfo.InvariantCulture) >= 2;
-                if (isLevel2)
-                {
-                    // Nothing would serve the keys that this node owns.
-                    all.SetDefault("weight", 0);
-                }
-                return new Node(all);
+                return new Node(settings);
             }
             catch (Exception error)
             {
@@ -230,7 +222,7 @@ namespace ClusterGossip.ProtoActor.Provider
             {
                 Member self = cluster.MemberList.Self;
                 ulong announcement = node.SetJson(MemberKey, Announcement(self));
-                check = new AddressCheck(node, self, announcement, failsStart: isLevel2);
+                check = new AddressCheck(node, self, announcement);
             }
             var list = new ActorMembers(cluster, gate, check);
             await list.UpdateAsync(node, start.Token).ConfigureAwait(false);

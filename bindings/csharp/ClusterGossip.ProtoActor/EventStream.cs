@@ -116,6 +116,19 @@ namespace Proto
             return Begin<TMsg>(filter => node.Subscribe(filter, Deliver));
         }
 
+        /// <summary>Calls an asynchronous handler for the events that a function selects.</summary>
+        /// <typeparam name="TMsg">The type.</typeparam>
+        /// <param name="predicate">Returns true for an event that the handler gets.</param>
+        /// <param name="action">The handler. The next event waits for the end of its task.</param>
+        /// <returns>The subscription.</returns>
+        public EventStreamSubscription<object> Subscribe<TMsg>(
+            Func<TMsg, bool> predicate, Func<TMsg, Task> action)
+        {
+            _ = predicate ?? throw new ArgumentNullException(nameof(predicate));
+            _ = action ?? throw new ArgumentNullException(nameof(action));
+            return Subscribe<TMsg>(it => predicate(it) ? action(it) : Task.CompletedTask);
+        }
+
         /// <summary>Ends a subscription.</summary>
         /// <param name="subscription">The subscription; null does nothing.</param>
         public void Unsubscribe(EventStreamSubscription<object>? subscription) =>

@@ -43,7 +43,7 @@ namespace Proto.Remote
         /// <summary>Bans members in the whole cluster.</summary>
         /// <param name="memberIds">The members' ids.</param>
         /// <param name="reason">The reason, for <see cref="MemberBlocked"/> at this node.</param>
-        /// <exception cref="GossipException">As for <see cref="Node.Ban(string)"/>.</exception>
+        /// <exception cref="GossipException">As for <see cref="Node.Ban"/>.</exception>
         public void Block(IEnumerable<string> memberIds, string reason)
         {
             ArgumentNullException.ThrowIfNull(memberIds);

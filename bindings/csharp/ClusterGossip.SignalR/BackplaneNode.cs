@@ -1,5 +1,4 @@
 using System;
-using System.Globalization;
 using System.Threading;
 
 namespace ClusterGossip.SignalR;
@@ -14,21 +13,12 @@ internal sealed class BackplaneNode : IDisposable
     private readonly CancellationTokenSource serving = new();
     private Changes? placeholder;
 
-    internal BackplaneNode(Node node, GossipBackplaneOptions options)
-    {
+    internal BackplaneNode(Node node, GossipBackplaneOptions options) =>
         (Node, Options) = (node, options);
-        IsLevel2 = int.Parse(node.Setting("defaults"), CultureInfo.InvariantCulture) >= 2;
-        if (IsLevel2)
-        {
-            options.ApplyLevel2();
-        }
-    }
 
     internal Node Node { get; }
 
     internal GossipBackplaneOptions Options { get; }
-
-    internal bool IsLevel2 { get; }
 
     /// <summary>Triggered when this process starts a web server.</summary>
     internal CancellationToken Serving => serving.Token;

@@ -14,7 +14,7 @@ namespace ClusterGossip.SignalR;
 /// No server knows the others' connections, so all get the command. Each gets its own request, so
 /// that a paused bystander causes no delay.
 /// </remarks>
-internal sealed class ConnectionOwners(Backplane backplane, bool waitsForUnreachable, bool isLevel2)
+internal sealed class ConnectionOwners(Backplane backplane, bool waitsForUnreachable)
 {
     // Every server answers whether it has the connection, and nobody is in this group.
     private static readonly Envelope Probe =
@@ -41,7 +41,7 @@ internal sealed class ConnectionOwners(Backplane backplane, bool waitsForUnreach
         {
             string? owner = await RunAsync(command, waitsForUnreachable ? timeout.Token : token)
                 .ConfigureAwait(false);
-            if (owner == null && waitsForUnreachable && isLevel2)
+            if (owner == null && waitsForUnreachable)
             {
                 // The owner may have been unreachable ever since this process started.
                 await backplane.WaitReceivedAsync(timeout.Token).ConfigureAwait(false);

@@ -23,18 +23,17 @@ internal sealed class GossipHubLifetimeManager<THub>
     private readonly GossipBackplaneOptions options;
     private readonly ConnectionOwners owners;
     private readonly ClientResults results;
-    private readonly bool isLevel2;
 
     public GossipHubLifetimeManager(BackplaneNode node, IHubProtocolResolver resolver,
         IOptions<HubOptions> allHubs, IOptions<HubOptions<THub>> thisHub, ILoggerFactory loggers)
     {
-        (options, isLevel2) = (node.Options, node.IsLevel2);
+        options = node.Options;
         logger = loggers.CreateLogger("ClusterGossip.SignalR");
         protocols = new HubProtocols(
             resolver, thisHub.Value.SupportedProtocols ?? allHubs.Value.SupportedProtocols);
         // Unlike FullName, this has no assembly versions, which differ during a rollout.
         backplane = new Backplane(node.Node, $"signalr/{typeof(THub)}", options, logger);
-        owners = new ConnectionOwners(backplane, options.WaitForUnreachableServers, isLevel2);
+        owners = new ConnectionOwners(backplane, options.WaitForUnreachableServers);
         results = new ClientResults(backplane, owners, protocols, logger);
         backplane.SetHandler(this);
         node.Serving.Register(() => _ = backplane.WaitListeningAsync());
@@ -210,12 +209,8 @@ internal sealed class GossipHubLifetimeManager<THub>
             ThreadPool.UnsafeQueueUserWorkItem(state => _ = ReportGapAsync(onGap, sender), null);
         }
         _ = backplane.SendIfExpectedAsync(Envelope.LossReport, sender);
+        // Client results keep waiting, because any job that runs during an outage causes a gap.
         owners.NoteLoss(sender);
-        // A gap need not concern a result: any job that runs during an outage causes a gap.
-        if (!isLevel2)
-        {
-            results.Abandon(sender);
-        }
     }
 
     void IBackplaneHandler.OnDeparture(string server) => results.Abandon(server);

@@ -4,45 +4,34 @@ using System.Threading.Tasks;
 namespace ClusterGossip
 {
     /// <summary>
-    /// Subscriptions whose handler returns a <c>Task</c> or, on net8.0, a <c>ValueTask</c>. A fake
-    /// needs no methods for them.
+    /// Subscriptions whose handler returns a <c>Task</c> or a <c>ValueTask</c>. A fake needs no
+    /// methods for them.
     /// </summary>
-    /// <remarks>
-    /// The argument <c>sequential</c> is required. Without it, the compiler chooses the interface's
-    /// <c>Action</c> overload, which discards the task.
-    /// </remarks>
     public static class GossipHandlerExtensions
     {
-        /// <summary>
-        /// Calls a handler for each change, and reports a failed task. With
-        /// <paramref name="sequential"/>, each call waits for the previous call's task.
-        /// </summary>
+        /// <inheritdoc cref="Node.Subscribe{T}(ChangeFilter, Func{Change, T}, bool)"/>
         public static Subscription Subscribe<T>(this IChangeSource source, ChangeFilter filter,
-            Func<Change, T> handler, bool sequential)
+            Func<Change, T> handler, bool sequential = true)
         {
-            Func<Change, Task> start = Handlers.FromResult(handler);
-            return sequential
+            Func<Change, Task>? start = Handlers.FromResult(handler);
+            return start != null && sequential
                 ? source.Subscribe(filter, start)
-                : source.Subscribe(filter, Handlers.Observing(source as Node, start));
+                : source.Subscribe(filter, WithoutWaiting(source, handler, start));
         }
 
-        /// <summary>
-        /// Like <see cref="ISharedValues.SubscribeShared"/>, and reports a failed task. With
-        /// <paramref name="sequential"/>, each call waits for the previous call's task.
-        /// </summary>
+        /// <inheritdoc cref="Node.SubscribeShared{T}(string, Func{Change, T}, bool)"/>
         public static Subscription SubscribeShared<T>(this ISharedValues values, string prefix,
-            Func<Change, T> handler, bool sequential)
+            Func<Change, T> handler, bool sequential = true)
         {
-            Func<Change, Task> start = Handlers.FromResult(handler);
-            if (values is Node node)
-            {
-                return node.SubscribeShared(prefix, start, sequential);
-            }
-            // A fake or wrapper accepts only an Action, so its thread has to wait.
-            return sequential
-                ? values.SubscribeShared(
-                    prefix, change => Task.Run(() => start(change)).GetAwaiter().GetResult())
-                : values.SubscribeShared(prefix, Handlers.Observing(null, start));
+            Func<Change, Task>? start = Handlers.FromResult(handler);
+            return values.SubscribeShared(prefix, start != null && sequential
+                ? Handlers.Blocking(start)
+                : WithoutWaiting(values, handler, start));
         }
+
+        /// <summary>A lambda such as <c>_ => count++</c> has a result, but no task.</summary>
+        private static Action<Change> WithoutWaiting<T>(
+            object source, Func<Change, T> handler, Func<Change, Task>? start) =>
+            start == null ? change => handler(change) : Handlers.Observing(source as Node, start);
     }
 }

@@ -33,7 +33,7 @@ namespace ClusterGossip
         private static AssemblyLoadContext? context;
 #endif
 
-        /// <summary>Version of the loaded library, for example <c>0.4.0</c>.</summary>
+        /// <summary>Version of the loaded library, for example <c>0.5.0</c>.</summary>
         public static string Version
         {
             get

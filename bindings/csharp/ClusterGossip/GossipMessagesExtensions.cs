@@ -11,7 +11,7 @@ namespace ClusterGossip
         /// <inheritdoc cref="IMessages.OnMessage"/>
         public static Subscription OnMessage(this IMessages messages, string topic,
             Action<Change> handler, bool noSelf = false) =>
-            messages.OnMessage(topic, Handlers.FromAction(messages as Node, handler), noSelf);
+            messages.OnMessage(topic, Handlers.FromAction(handler), noSelf);
 
         /// <inheritdoc cref="IMessages.OnRequest"/>
         public static Subscription OnRequest(this IMessages messages, string topic,

@@ -31,18 +31,22 @@ namespace ClusterGossip
         private readonly Converter convert;
 
         internal GossipView(Func<IEnumerable<Entry>> read, Func<TKey, Entry?> find,
-            Func<Entry, TKey> name, Converter convert)
+            Func<Entry, TKey> name, Converter convert, ChangeFilter filter)
         {
             this.read = read;
             this.find = find;
             this.name = name;
             this.convert = convert;
+            Filter = filter;
         }
 
         internal delegate bool Converter(Entry entry, [MaybeNullWhen(false)] out TValue value);
 
         /// <summary>The subscription of the handlers; null if the view has none.</summary>
         public Subscription? Subscription { get; internal set; }
+
+        /// <summary>Selects the changes for the handlers.</summary>
+        internal ChangeFilter Filter { get; }
 
         /// <inheritdoc/>
         public int Count => Snapshot().Count;

@@ -8,54 +8,99 @@ namespace ClusterGossip
     /// <summary>Converts the forms of handlers to functions that return a task.</summary>
     internal static class Handlers
     {
-        internal static Func<Change, Task> FromAction(Node? node, Action<Change> handler)
+        internal static Func<Change, Task> FromAction(Action<Change> handler)
         {
             Arguments.RefuseNull(handler == null, nameof(handler));
-            Action<Change> guarded = AsyncVoid.Guard(node, handler!, handler);
+            if (AsyncVoid.IsAsync(handler))
+            {
+                return change => AsyncVoid.RunAsync(() => handler!(change));
+            }
             return change =>
             {
-                guarded(change);
+                handler!(change);
                 return Task.CompletedTask;
             };
         }
 
-        /// <summary>Accepts each type of task. Any other result counts as completed.</summary>
-        internal static Func<Change, Task> FromResult<T>(Func<Change, T> handler)
+        /// <summary>Accepts each type of task. Null if the result is not a task.</summary>
+        internal static Func<TIn, Task>? FromResult<TIn, T>(Func<TIn, T> handler)
         {
             Arguments.RefuseNull(handler == null, nameof(handler));
-#if NET
-            if (handler is Func<Change, ValueTask> plain)
-            {
-                return AsTask(plain);
-            }
             Type type = typeof(T);
-            if (IsValueTask(type))
+            if (typeof(Task).IsAssignableFrom(type))
             {
-                // This form of reflection survives trimming and ahead-of-time compilation.
-                var asTask = (MethodInfo)type.GetMemberWithSameMetadataDefinitionAs(
-                    typeof(ValueTask<>).GetMethod(nameof(ValueTask.AsTask))!);
-                return change => (Task)asTask.Invoke(handler!(change), null)!;
+                return value => handler!(value) as Task ?? Task.CompletedTask;
+            }
+#if NET
+            if (handler is Func<TIn, ValueTask> plain)
+            {
+                return value => plain(value).AsTask();
+            }
+            if (!type.IsGenericType || type.GetGenericTypeDefinition() != typeof(ValueTask<>))
+            {
+                return null;
+            }
+            // This form of reflection survives trimming and ahead-of-time compilation.
+            var asTask = (MethodInfo)type.GetMemberWithSameMetadataDefinitionAs(
+                typeof(ValueTask<>).GetMethod(nameof(ValueTask.AsTask))!);
+#else
+            // By name, because netstandard2.0 has these types only in a package.
+            if (type.Namespace != typeof(Task).Namespace
+                || !(type.GetMethod("AsTask") is MethodInfo asTask))
+            {
+                return null;
             }
 #endif
-            return change => handler!(change) as Task ?? Task.CompletedTask;
+            return value => (Task)asTask.Invoke(handler!(value), null)!;
+        }
+
+        /// <summary>
+        /// For a fake or wrapper that accepts only an Action, whose thread has to wait. If a
+        /// wrapper passes the Action on to a node, the node awaits the handler instead.
+        /// </summary>
+        internal static Action<Change> Blocking(Func<Change, Task> handler)
+        {
+            Arguments.RefuseNull(handler == null, nameof(handler));
+            return new BlockingCall(handler!).Call;
+        }
+
+        /// <summary>The task behind an Action; null if the Action is synchronous.</summary>
+        internal static Func<Change, Task>? TaskOf(Action<Change> handler) =>
+            handler.Target is BlockingCall call && handler.GetInvocationList().Length == 1
+                ? call.Handler
+                : AsyncVoid.IsAsync(handler) ? FromAction(handler) : null;
+
+        /// <summary>Selects the handler of a view for a change.</summary>
+        internal static T? Select<T>(Change change, T? added, T? changed, T? removed)
+            where T : class => change.View switch
+            {
+                ViewChange.Added => added,
+                ViewChange.Changed => changed,
+                ViewChange.Removed => removed,
+                _ => null,
+            };
+
+        /// <summary>
+        /// Raises an event that has no queue, so that the caller cannot await an async handler.
+        /// Reports the handler's exception whenever it occurs.
+        /// </summary>
+        internal static void Raise<T>(EventHandler<T> handler, object sender, T argument,
+            Action<Exception> report)
+        {
+            if (AsyncVoid.IsAsync(handler))
+            {
+                _ = ObserveAsync(AsyncVoid.RunAsync(() => handler(sender, argument)), report);
+            }
+            else
+            {
+                handler(sender, argument);
+            }
         }
 
         /// <summary>Reports the failure of a handler's task, without waiting for it.</summary>
-        internal static Action<Change> Observing(Node? node, Func<Change, Task> handler)
-        {
-            async Task ObserveAsync(Task task, Change change)
-            {
-                try
-                {
-                    await task.ConfigureAwait(false);
-                }
-                catch (Exception error)
-                {
-                    ReportFailure(node, error, change);
-                }
-            }
-            return change => _ = ObserveAsync(handler(change), change);
-        }
+        internal static Action<Change> Observing(Node? node, Func<Change, Task> handler) =>
+            change =>
+                _ = ObserveAsync(handler(change), error => ReportFailure(node, error, change));
 
         /// <summary>The node is null behind a fake or wrapper, which lacks HandlerFailed.</summary>
         internal static void ReportFailure(Node? node, Exception error, Change change)
@@ -93,9 +138,6 @@ namespace ClusterGossip
         }
 #if NET
 
-        internal static bool IsValueTask(Type type) => type == typeof(ValueTask)
-            || (type.IsGenericType && type.GetGenericTypeDefinition() == typeof(ValueTask<>));
-
         internal static Func<Change, Task> AsTask(Func<Change, ValueTask> handler)
         {
             ArgumentNullException.ThrowIfNull(handler);
@@ -108,5 +150,28 @@ namespace ClusterGossip
             return change => handler(change).AsTask();
         }
 #endif
+
+        private static async Task ObserveAsync(Task task, Action<Exception> report)
+        {
+            try
+            {
+                await task.ConfigureAwait(false);
+            }
+            catch (Exception error)
+            {
+                report(error);
+            }
+        }
+
+        private sealed class BlockingCall
+        {
+            internal BlockingCall(Func<Change, Task> handler) => Handler = handler;
+
+            internal Func<Change, Task> Handler { get; }
+
+            // On the pool, because the handler must not continue on the blocked thread's context.
+            internal void Call(Change change) =>
+                Task.Run(() => Handler(change)).GetAwaiter().GetResult();
+        }
     }
 }

@@ -19,5 +19,12 @@ namespace ClusterGossip
 
         /// <inheritdoc cref="Node.Subscribe(ChangeFilter, Func{Change, CancellationToken, Task})"/>
         Subscription Subscribe(ChangeFilter filter, Func<Change, CancellationToken, Task> handler);
+#if NET
+
+        /// <inheritdoc cref="Node.Subscribe{T}(ChangeFilter, Func{Change, T}, bool)"/>
+        // Not only an extension, to which the compiler would prefer the Action overload.
+        sealed Subscription Subscribe<T>(ChangeFilter filter, Func<Change, T> handler) =>
+            GossipHandlerExtensions.Subscribe(this, filter, handler);
+#endif
     }
 }

@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Threading.Tasks;
 
 namespace ClusterGossip
 {
@@ -26,5 +27,18 @@ namespace ClusterGossip
 
         /// <inheritdoc cref="Node.SubscribeShared(string, Action{Change})"/>
         Subscription SubscribeShared(string prefix, Action<Change> handler);
+
+        /// <inheritdoc cref="Node.SubscribeShared(string, Func{Change, Task})"/>
+#if NET
+        Subscription SubscribeShared(string prefix, Func<Change, Task> handler) =>
+            SubscribeShared(prefix, Handlers.Blocking(handler));
+
+        /// <inheritdoc cref="Node.SubscribeShared{T}(string, Func{Change, T}, bool)"/>
+        // Not only an extension, to which the compiler would prefer the Action overload.
+        sealed Subscription SubscribeShared<T>(string prefix, Func<Change, T> handler) =>
+            GossipHandlerExtensions.SubscribeShared(this, prefix, handler);
+#else
+        Subscription SubscribeShared(string prefix, Func<Change, Task> handler);
+#endif
     }
 }

@@ -12,14 +12,9 @@ namespace ClusterGossip
 
         /// <summary>
         /// Whether <c>AddLeaderService</c> calls the four additional methods of an
-        /// <c>IHostedLifecycleService</c> in each term. Other calls ignore it. At level 2 of
-        /// <c>defaults</c>, it is on unless you set it to false.
+        /// <c>IHostedLifecycleService</c> in each term. Other calls ignore it. Default: true.
         /// </summary>
-        public bool CallLifecycleMethods
-        {
-            get => ExplicitCallLifecycleMethods ?? false;
-            set => ExplicitCallLifecycleMethods = value;
-        }
+        public bool CallLifecycleMethods { get; set; } = true;
 
         /// <summary>0.5 s to 60 s, rounded up to milliseconds; null for 3 s.</summary>
         public TimeSpan? Lease { get; set; }
@@ -33,17 +28,8 @@ namespace ClusterGossip
         /// <summary>
         /// Keeps the job running when its work throws. The node logs the exception, releases the
         /// lease, and campaigns again after a backoff of 1 s that doubles up to 30 s.
-        /// <see cref="Node.RunIfElectedAsync"/> ignores this option. At level 2 of
-        /// <c>defaults</c>, as after <see cref="Node.Join"/>, it is on unless you set it to false.
+        /// <see cref="Node.RunIfElectedAsync"/> ignores this option. Default: true.
         /// </summary>
-        public bool Retry
-        {
-            get => ExplicitRetry ?? false;
-            set => ExplicitRetry = value;
-        }
-
-        internal bool? ExplicitRetry { get; private set; }
-
-        internal bool? ExplicitCallLifecycleMethods { get; private set; }
+        public bool Retry { get; set; } = true;
     }
 }

@@ -28,7 +28,7 @@ namespace ClusterGossip
         /// <summary>Grows from one leader to the next, so a database can refuse old ones.</summary>
         public ulong Term { get; }
 
-        /// <summary>Cancelled when the term ends, and before the node resigns or leaves.</summary>
+        /// <summary>Cancelled when the term ends, or the node begins to leave.</summary>
         public CancellationToken Token => source.Token;
 
         /// <summary>Time for which the node surely leads; zero if the term has ended.</summary>

@@ -27,8 +27,8 @@ namespace ClusterGossip
         /// </summary>
         /// <remarks>
         /// For all events of this class, the sender is the node, and handlers run as described at
-        /// <see cref="Subscribe(ChangeFilter, Action{Change})"/>. Removing a handler does not wait
-        /// for it.
+        /// <see cref="Subscribe(ChangeFilter, Action{Change})"/>. An <c>async</c> handler is
+        /// awaited. Removing a handler does not wait for it.
         /// </remarks>
         public event EventHandler<Change>? Changed
         {
@@ -113,7 +113,9 @@ namespace ClusterGossip
             {
                 throw new ArgumentNullException(nameof(handler));
             }
-            return Dispatcher.Subscribe(this, filter, AsyncVoid.Guard(this, handler, handler));
+            return Handlers.TaskOf(handler) is Func<Change, Task> awaited
+                ? Subscribe(filter, awaited)
+                : Dispatcher.Subscribe(this, filter, handler);
         }
 
         /// <summary>
@@ -216,19 +218,24 @@ namespace ClusterGossip
         internal void ReportHandlerFailure(Exception error, Change change)
         {
             EventHandler<HandlerFailedEventArgs>? report = HandlerFailed;
-            if (report != null)
+            if (report == null)
             {
-                try
-                {
-                    report(this, new HandlerFailedEventArgs(error, change));
-                    return;
-                }
-                catch (Exception worse)
-                {
-                    Dispatcher.Report("a HandlerFailed handler has failed", change, worse);
-                }
+                Dispatcher.Report("a handler has failed", change, error);
+                return;
             }
-            Dispatcher.Report("a handler has failed", change, error);
+            void ReportBoth(Exception worse)
+            {
+                Dispatcher.Report("a HandlerFailed handler has failed", change, worse);
+                Dispatcher.Report("a handler has failed", change, error);
+            }
+            try
+            {
+                Handlers.Raise(report, this, new HandlerFailedEventArgs(error, change), ReportBoth);
+            }
+            catch (Exception worse)
+            {
+                ReportBoth(worse);
+            }
         }
 
         internal void Remember(Subscription subscription)
@@ -298,8 +305,8 @@ namespace ClusterGossip
             Subscription subscription;
             try
             {
-                subscription = Subscribe(new ChangeFilter { Kinds = kinds },
-                    AsyncVoid.Guard(this, change => handler(this, change), handler));
+                subscription = SubscribeCall(
+                    new ChangeFilter { Kinds = kinds }, change => handler(this, change), handler);
             }
             catch
             {

@@ -8,13 +8,6 @@ namespace ClusterGossip
     /// <content>Bans, and the host's statistics.</content>
     public sealed partial class Node
     {
-        /// <summary>Bans a member id without a reason, until a member lifts the ban.</summary>
-        /// <param name="member">The member's id.</param>
-        /// <exception cref="GossipException">
-        /// As for <see cref="Ban(string, string, TimeSpan?)"/>.
-        /// </exception>
-        public void Ban(string member) => Ban(member, string.Empty, null);
-
         /// <summary>Bans a member id from the cluster, until a member lifts the ban.</summary>
         /// <remarks>
         /// The ban applies to all lives of the id, at every member that learns of it, and outlives
@@ -38,7 +31,7 @@ namespace ClusterGossip
         /// banned.
         /// </summary>
         /// <param name="member">The member's id.</param>
-        /// <exception cref="GossipException">As for <see cref="Ban(string)"/>.</exception>
+        /// <exception cref="GossipException">As for <see cref="Ban"/>.</exception>
         public void Unban(string member) => Calls.gossip_unban(this, member);
 
         /// <summary>Reads the bans in force, as this node knows them.</summary>

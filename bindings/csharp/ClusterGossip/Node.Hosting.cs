@@ -3,8 +3,7 @@ using System.Threading;
 using System.Threading.Tasks;
 using ClusterGossip.Interop;
 
-// NuGet may combine an older hosting package with this assembly. So an internal member that a
-// released hosting package uses must keep its signature.
+// The hosting package depends on exactly this version, so internal members can change freely.
 #if STRONG_NAMED
 [assembly: InternalsVisibleTo("ClusterGossip.Extensions.Hosting, PublicKey="
     + "0024000004800000140100000602000000240000525341310008000001000100c3bb559166bb5ba8"

@@ -1,5 +1,4 @@
 using System;
-using System.Globalization;
 using System.Threading;
 using System.Threading.Tasks;
 using ClusterGossip.Interop;
@@ -11,13 +10,8 @@ namespace ClusterGossip
     {
         internal static TimeSpan JoinTimeout => TimeSpan.FromMilliseconds(Constants.JoinTimeoutMs);
 
-        /// <summary>Whether the node has the defaults of Join, however it was opened.</summary>
-        private bool HasJoinDefaults =>
-            int.Parse(Setting("defaults"), CultureInfo.InvariantCulture) >= Constants.JoinDefaults;
-
         /// <summary>
-        /// Opens a node with <c>defaults</c> at level 2 and the variables <c>CLUSTER_GOSSIP_*</c>,
-        /// and waits until it is synced.
+        /// Opens a node with the variables <c>CLUSTER_GOSSIP_*</c>, and waits until it is synced.
         /// </summary>
         /// <remarks>
         /// Warnings go to standard error, unless <see cref="NodeSettings.Log"/> is set. On .NET,
@@ -81,7 +75,6 @@ namespace ClusterGossip
         private static NodeSettings JoinSettings(string name, NodeSettings? settings)
         {
             NodeSettings all = settings == null ? new NodeSettings() : new NodeSettings(settings);
-            all.SetDefault("defaults", Constants.JoinDefaults);
             all.ReadEnvironment = true;
             all.Cluster = name ?? throw new ArgumentNullException(nameof(name));
             all.Log ??= PrintWarning;

@@ -14,11 +14,12 @@ namespace ClusterGossip
         /// </summary>
         public const int QuorumAuto = int.MaxValue;
 
-        /// <summary>Cancelled before the node leaves, because that resigns at once.</summary>
-        private readonly CancellationTokenSource resigning = new CancellationTokenSource();
-
         /// <summary>Stands as a candidate, and waits until this node leads.</summary>
-        /// <remarks>To lead repeatedly, prefer <see cref="RunAsLeaderAsync"/>.</remarks>
+        /// <remarks>
+        /// This is a leader job for one term, whose work lasts until you dispose of the result. A
+        /// node that leaves ends the term and waits for that work. To lead repeatedly, prefer
+        /// <see cref="RunAsLeaderAsync"/>.
+        /// </remarks>
         /// <param name="name">The name of the job: 1 to 242 bytes of UTF-8.</param>
         /// <param name="quorum">
         /// Number of candidates that must grant the lease, this one included. There are never two
@@ -51,7 +52,8 @@ namespace ClusterGossip
             bool blocks, TimeSpan? timeout, CancellationToken cancellationToken)
         {
             cancellationToken.ThrowIfCancellationRequested();
-            if (resigning.IsCancellationRequested)
+            // Otherwise a loop around Lead would win new terms while the node waits for its work.
+            if (leaving.IsCancellationRequested)
             {
                 Errors.Check((int)(IsDisposed ? GossipStatus.Closed : GossipStatus.Left));
             }
@@ -61,7 +63,7 @@ namespace ClusterGossip
                 _ = blocks
                     ? watch.Wait(0, timeout, cancellationToken)
                     : await watch.WaitAsync(0, timeout, cancellationToken).ConfigureAwait(false);
-                return new Leadership(watch, true, resigning.Token);
+                return new Leadership(watch, true, CancellationToken.None);
             }
             catch
             {

@@ -11,9 +11,9 @@ namespace ClusterGossip
         /// <summary>Runs a function whenever this node leads an election.</summary>
         /// <remarks>
         /// Once the work has completed, the node releases the lease and campaigns again, also after
-        /// a ban is lifted. An exception of the work is logged. It also ends the call, unless
-        /// <see cref="LeaderJobOptions.Retry"/> is on or the term was already lost. For periodic
-        /// work, prefer <c>Schedule</c>.
+        /// a ban is lifted. An exception of the work is logged, and ends the call only if
+        /// <see cref="LeaderJobOptions.Retry"/> is off and the term was not already lost. For
+        /// periodic work, prefer <c>Schedule</c>.
         /// </remarks>
         /// <param name="name">The name of the election: 1 to 242 bytes of UTF-8.</param>
         /// <param name="work">Runs on the thread pool, and must observe its token.</param>
@@ -27,12 +27,7 @@ namespace ClusterGossip
             CancellationToken cancellationToken = default)
         {
             _ = work ?? throw new ArgumentNullException(nameof(work));
-            uint flags = options?.ExplicitRetry switch
-            {
-                true => Constants.JobRetry,
-                false => (uint)Constants.JobNoRetry,
-                null => 0u,
-            };
+            uint flags = options?.Retry == false ? (uint)Constants.JobNoRetry : 0;
             await RunTermsAsync(WatchJob(name, options, flags), work, cancellationToken)
                 .ConfigureAwait(false);
         }

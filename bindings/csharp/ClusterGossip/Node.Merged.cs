@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using System.Threading;
+using System.Threading.Tasks;
 using ClusterGossip.Interop;
 
 namespace ClusterGossip
@@ -54,17 +55,54 @@ namespace ClusterGossip
         public Subscription OnFold<T>(string key, Func<IReadOnlyDictionary<string, Entry>, T> fold,
             Action<T> handler)
         {
-            _ = fold ?? throw new ArgumentNullException(nameof(fold));
             _ = handler ?? throw new ArgumentNullException(nameof(handler));
-            ChangeFilter filter = new ChangeFilter
+            Func<Change, (bool IsNew, T Result)> next = Folding(key, fold);
+            return SubscribeCall(FoldFilter(key), change =>
             {
-                Kinds = ChangeKind.Entries | ChangeKind.Members | ChangeKind.Synced,
-                Key = key ?? throw new ArgumentNullException(nameof(key)),
-                Initial = true,
-            };
+                if (next(change) is (true, var result))
+                {
+                    handler(result);
+                }
+            }, handler);
+        }
+
+        /// <summary>Merges entries by your own rule, and awaits the handler's task.</summary>
+        /// <inheritdoc cref="OnFold{T}(string, Func{IReadOnlyDictionary{string, Entry}, T},
+        /// Action{T})"/>
+        public Subscription OnFold<T>(string key, Func<IReadOnlyDictionary<string, Entry>, T> fold,
+            Func<T, Task> handler)
+        {
+            _ = handler ?? throw new ArgumentNullException(nameof(handler));
+            Func<Change, (bool IsNew, T Result)> next = Folding(key, fold);
+            return Subscribe(FoldFilter(key), change =>
+                next(change) is (true, var result) ? handler(result) : Task.CompletedTask);
+        }
+
+        /// <summary>
+        /// Merges entries by your own rule, and awaits the handler's <c>Task</c> or
+        /// <c>ValueTask</c>. A handler with any other result is synchronous.
+        /// </summary>
+        public Subscription OnFold<T, TResult>(string key,
+            Func<IReadOnlyDictionary<string, Entry>, T> fold, Func<T, TResult> handler) =>
+            Handlers.FromResult(handler) is Func<T, Task> awaited
+                ? OnFold(key, fold, awaited)
+                : OnFold(key, fold, new Action<T>(result => handler(result)));
+
+        private static ChangeFilter FoldFilter(string key) => new ChangeFilter
+        {
+            Kinds = ChangeKind.Entries | ChangeKind.Members | ChangeKind.Synced,
+            Key = key ?? throw new ArgumentNullException(nameof(key)),
+            Initial = true,
+        };
+
+        /// <summary>Returns a function that folds the entries after a change.</summary>
+        private Func<Change, (bool IsNew, T Result)> Folding<T>(
+            string key, Func<IReadOnlyDictionary<string, Entry>, T> fold)
+        {
+            _ = fold ?? throw new ArgumentNullException(nameof(fold));
             bool isListed = false, hasResult = false;
             T last = default!;
-            Action<Change> call = change =>
+            return change =>
             {
                 isListed |= change.Kind == ChangeKind.InitialDone;
                 List<Entry>? entries = null;
@@ -72,17 +110,17 @@ namespace ClusterGossip
                     : TryCalls.gossip_get(this, null, key, Constants.GetSynced, out entries);
                 if (status == (int)GossipStatus.NotReady || status == (int)GossipStatus.Closed)
                 {
-                    return;
+                    return (false, last);
                 }
                 Errors.Check(status);
                 T result = fold(entries!.ToDictionary(entry => entry.Member));
-                if (!hasResult || !EqualityComparer<T>.Default.Equals(last, result))
+                if (hasResult && EqualityComparer<T>.Default.Equals(last, result))
                 {
-                    hasResult = true;
-                    handler(last = result);
+                    return (false, last);
                 }
+                (hasResult, last) = (true, result);
+                return (true, result);
             };
-            return Subscribe(filter, AsyncVoid.Guard(this, call, handler));
         }
     }
 }

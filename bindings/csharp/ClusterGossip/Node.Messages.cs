@@ -22,10 +22,6 @@ namespace ClusterGossip
         public Subscription OnMessage(string topic, Action<Change> handler, bool noSelf = false) =>
             Subscribe(Listener(topic, noSelf, false), handler);
 
-        /// <inheritdoc cref="OnMessage(string, Action{Change}, bool)"/>
-        public Subscription OnMessage(string topic, Func<Change, Task> handler,
-            bool noSelf = false) => Subscribe(Listener(topic, noSelf, false), handler);
-
         /// <summary>
         /// Replies to each request with the handler's result. An exception fails the request.
         /// </summary>

@@ -67,7 +67,11 @@ namespace ClusterGossip
                 : TryCalls.gossip_owns(this, bytes, choice.Count, choice.Tag, flags, out place);
             if (status == (int)GossipStatus.NotReady && !isRepeated)
             {
-                OwnersLacking?.Invoke(this, choice.Tag);
+                if (OwnersLacking is EventHandler<string?> handler)
+                {
+                    Handlers.Raise(handler, this, choice.Tag, error =>
+                        Dispatcher.Report("an OwnersLacking handler has failed", null, error));
+                }
                 return Rank(key, choice, list, true);
             }
             Errors.Check(status);

@@ -32,7 +32,7 @@ namespace ClusterGossip
             Watch watch =
                 new Watch(this, Calls.gossip_service_register(this, name, endpoint, flags));
             hasRegistered = true;
-            return new GossipServiceRegistration(watch, options?.Check, resigning.Token);
+            return new GossipServiceRegistration(watch, options?.Check, leaving.Token);
         }
 
         /// <summary>Finds the endpoints that members have registered under a name.</summary>

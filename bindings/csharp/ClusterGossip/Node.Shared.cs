@@ -82,8 +82,8 @@ namespace ClusterGossip
 
         /// <summary>
         /// Reads a shared value as in <see cref="Entry.As{T}"/>. Returns the default if there is no
-        /// value, if the value does not fit the type, or if the node is not synced yet. At level 2
-        /// of <c>defaults</c>, text that spells a boolean or a number fits those types.
+        /// value, if the value does not fit the type, or if the node is not synced yet. Text
+        /// that spells a boolean or a number fits those types.
         /// </summary>
         /// <exception cref="NotSupportedException">The type is not registered.</exception>
         /// <exception cref="GossipKeyException">The key is not valid.</exception>
@@ -124,13 +124,14 @@ namespace ClusterGossip
 
         /// <summary>Like <see cref="ViewPrefix"/>, for shared values, by their keys.</summary>
         public GossipView<string, Entry> ViewShared(string prefix = "",
-            Action<Change>? added = null, Action<Change>? changed = null,
-            Action<Change>? removed = null) =>
+            Func<Change, Task>? added = null, Func<Change, Task>? changed = null,
+            Func<Change, Task>? removed = null) =>
             SharedView<Entry>(prefix, AsEntry, ViewHandler(added, changed, removed));
 
         /// <summary>Like <see cref="ViewPrefix{T}"/>, for shared values, by their keys.</summary>
-        public GossipView<string, T> ViewShared<T>(string prefix = "", Action<Change>? added = null,
-            Action<Change>? changed = null, Action<Change>? removed = null)
+        public GossipView<string, T> ViewShared<T>(string prefix = "",
+            Func<Change, Task>? added = null, Func<Change, Task>? changed = null,
+            Func<Change, Task>? removed = null)
         {
             Codecs.CheckCanRead(typeof(T));
             return SharedView<T>(prefix, AsValue, ViewHandler(added, changed, removed));
@@ -140,7 +141,7 @@ namespace ClusterGossip
             new ChangeFilter { Prefix = prefix, Shared = true, View = true };
 
         private GossipView<string, T> SharedView<T>(string prefix,
-            GossipView<string, T>.Converter convert, Action<Change>? handler)
+            GossipView<string, T>.Converter convert, Func<Change, Task>? handler)
         {
             _ = prefix ?? throw new ArgumentNullException(nameof(prefix));
             ChangeFilter filter = new ChangeFilter { Prefix = prefix, Shared = true };
@@ -151,7 +152,7 @@ namespace ClusterGossip
                 key => key?.StartsWith(prefix, StringComparison.Ordinal) == false
                     ? null
                     : GetShared(key!),
-                entry => entry.Key, convert)
+                entry => entry.Key, convert, filter)
             {
                 Subscription = handler == null ? null : Subscribe(filter, handler),
             };

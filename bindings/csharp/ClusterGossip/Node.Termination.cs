@@ -27,9 +27,8 @@ namespace ClusterGossip
         /// </summary>
         private void LeaveButStayReadable()
         {
-            resigning.Cancel();
+            leaving.Cancel();
             // Ignore each status: the node may have ended already.
-            Native.gossip_abandon_leases(handle.Id);
             Withdraw();
             Native.gossip_leave(handle.Id, Timeout.Infinite);
             // Saves the node's files, because the signal may skip the exit hook.

@@ -1,5 +1,6 @@
 using System;
 using System.Diagnostics.CodeAnalysis;
+using System.Threading.Tasks;
 
 namespace ClusterGossip
 {
@@ -11,9 +12,8 @@ namespace ClusterGossip
         /// which stays current.
         /// </summary>
         /// <remarks>
-        /// The handlers run one at a time, as that of
-        /// <see cref="Subscribe(ChangeFilter, Action{Change})"/> does. For an asynchronous handler,
-        /// subscribe with <see cref="ChangeFilter.View"/>.
+        /// The handlers run one at a time, and each task is awaited.
+        /// <see cref="GossipViewExtensions"/> has the forms for synchronous handlers.
         /// </remarks>
         /// <param name="key">The key.</param>
         /// <param name="added">
@@ -26,8 +26,9 @@ namespace ClusterGossip
         /// </param>
         /// <returns>The view. Dispose of it to end the calls.</returns>
         /// <exception cref="GossipKeyException">The key is not valid.</exception>
-        public GossipView<string, Entry> View(string key, Action<Change>? added = null,
-            Action<Change>? changed = null, Action<Change>? removed = null) =>
+        public GossipView<string, Entry> View(string key,
+            Func<Change, Task>? added = null, Func<Change, Task>? changed = null,
+            Func<Change, Task>? removed = null) =>
             KeyView<Entry>(key, AsEntry, ViewHandler(added, changed, removed));
 
         /// <summary>
@@ -37,8 +38,9 @@ namespace ClusterGossip
         /// <typeparam name="T">The type, as for <see cref="Entry.As{T}"/>.</typeparam>
         /// <inheritdoc cref="View"/>
         /// <exception cref="NotSupportedException">The type is not registered.</exception>
-        public GossipView<string, T> View<T>(string key, Action<Change>? added = null,
-            Action<Change>? changed = null, Action<Change>? removed = null)
+        public GossipView<string, T> View<T>(string key,
+            Func<Change, Task>? added = null, Func<Change, Task>? changed = null,
+            Func<Change, Task>? removed = null)
         {
             Codecs.CheckCanRead(typeof(T));
             return KeyView<T>(key, AsValue, ViewHandler(added, changed, removed));
@@ -54,8 +56,8 @@ namespace ClusterGossip
         /// <param name="removed">Gets the last delivered version of an entry that goes.</param>
         /// <returns>The view. Dispose of it to end the calls.</returns>
         public GossipView<(string Member, string Key), Entry> ViewPrefix(string prefix,
-            Action<Change>? added = null, Action<Change>? changed = null,
-            Action<Change>? removed = null) =>
+            Func<Change, Task>? added = null, Func<Change, Task>? changed = null,
+            Func<Change, Task>? removed = null) =>
             PrefixView<Entry>(prefix, AsEntry, ViewHandler(added, changed, removed));
 
         /// <summary>
@@ -65,8 +67,8 @@ namespace ClusterGossip
         /// <inheritdoc cref="ViewPrefix"/>
         /// <exception cref="NotSupportedException">The type is not registered.</exception>
         public GossipView<(string Member, string Key), T> ViewPrefix<T>(string prefix,
-            Action<Change>? added = null, Action<Change>? changed = null,
-            Action<Change>? removed = null)
+            Func<Change, Task>? added = null, Func<Change, Task>? changed = null,
+            Func<Change, Task>? removed = null)
         {
             Codecs.CheckCanRead(typeof(T));
             return PrefixView<T>(prefix, AsValue, ViewHandler(added, changed, removed));
@@ -84,39 +86,33 @@ namespace ClusterGossip
         private static bool IsReserved(string key) =>
             key.StartsWith("cluster:", StringComparison.Ordinal);
 
-        private Action<Change>? ViewHandler(Action<Change>? added, Action<Change>? changed,
-            Action<Change>? removed)
+        private static Func<Change, Task>? ViewHandler(Func<Change, Task>? added,
+            Func<Change, Task>? changed, Func<Change, Task>? removed)
         {
             if (added == null && changed == null && removed == null)
             {
                 return null;
             }
-            Action<Change> call = change => (change.View switch
-            {
-                ViewChange.Added => added,
-                ViewChange.Changed => changed,
-                ViewChange.Removed => removed,
-                _ => null,
-            })?.Invoke(change);
-            return AsyncVoid.Guard(this, call, added, changed, removed);
+            return change => Handlers.Select(change, added, changed, removed)?.Invoke(change)
+                ?? Task.CompletedTask;
         }
 
         private GossipView<string, T> KeyView<T>(string key,
-            GossipView<string, T>.Converter convert, Action<Change>? handler)
+            GossipView<string, T>.Converter convert, Func<Change, Task>? handler)
         {
             // A filter would take null for all keys; a read refuses it.
             _ = Read(null, key, 0);
+            ChangeFilter filter = new ChangeFilter { Key = key, View = true };
             return new GossipView<string, T>(() => Read(null, key, 0), member => Get(member, key),
-                entry => entry.Member, convert)
+                entry => entry.Member, convert, filter)
             {
-                Subscription = handler == null
-                    ? null
-                    : Subscribe(new ChangeFilter { Key = key, View = true }, handler),
+                Subscription = handler == null ? null : Subscribe(filter, handler),
             };
         }
 
         private GossipView<(string Member, string Key), T> PrefixView<T>(string prefix,
-            GossipView<(string Member, string Key), T>.Converter convert, Action<Change>? handler)
+            GossipView<(string Member, string Key), T>.Converter convert,
+            Func<Change, Task>? handler)
         {
             // A prefix has reserved keys only if it is reserved itself.
             Entry? Find((string Member, string Key) name) =>
@@ -127,12 +123,11 @@ namespace ClusterGossip
 
             // A prefix that is not valid must fail here, and not at some later access.
             _ = Entries(prefix);
+            ChangeFilter filter = new ChangeFilter { Prefix = prefix, View = true };
             return new GossipView<(string Member, string Key), T>(() => Entries(prefix), Find,
-                entry => (entry.Member, entry.Key), convert)
+                entry => (entry.Member, entry.Key), convert, filter)
             {
-                Subscription = handler == null
-                    ? null
-                    : Subscribe(new ChangeFilter { Prefix = prefix, View = true }, handler),
+                Subscription = handler == null ? null : Subscribe(filter, handler),
             };
         }
     }

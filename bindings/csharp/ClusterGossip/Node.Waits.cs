@@ -102,7 +102,7 @@ namespace ClusterGossip
             cancellationToken.ThrowIfCancellationRequested();
             Deadline deadline = new Deadline(timeout);
             using IDisposable pause = ServingLoop.PauseCallers(false);
-            resigning.Cancel();
+            leaving.Cancel();
             await WithdrawAsync().ConfigureAwait(false);
             await StopJobsAsync(deadline, cancellationToken).ConfigureAwait(false);
             Calls.gossip_leave_nowait(this);

@@ -28,26 +28,20 @@ namespace ClusterGossip
         private readonly NodeHandle handle;
         // Not the slim form: an interrupted thread could fail to set that.
         private readonly ManualResetEvent closed = new ManualResetEvent(false);
+        // Ends the health checks of the endpoints, and refuses new candidates.
+        private readonly CancellationTokenSource leaving = new CancellationTokenSource();
         private int closing;
         private int closer;
         private volatile bool isGivenUp;
 
         /// <summary>
-        /// Opens a node with the default settings: a cluster of one until others join.
-        /// </summary>
-        /// <exception cref="GossipException">The node could not be opened.</exception>
-        public Node()
-            : this(new NodeSettings())
-        {
-        }
-
-        /// <summary>
         /// Opens a node: binds its sockets and starts to join the cluster. Does not wait for other
         /// members; use <see cref="WaitSynced"/> for that. Prefer <see cref="JoinAsync"/>, which
-        /// also selects better defaults.
+        /// also reads the variables and handles signals.
         /// </summary>
         /// <param name="settings">
-        /// The settings. Null values leave the default. Later changes do not affect the node.
+        /// The settings, with at least <c>Cluster</c> or <c>Bind</c>. Null values leave the
+        /// default. Later changes do not affect the node.
         /// </param>
         /// <exception cref="GossipSettingException">
         /// A setting does not exist, or its value does not fit it or contradicts another setting.
@@ -247,8 +241,8 @@ namespace ClusterGossip
         /// afterwards, but not written.
         /// </summary>
         /// <remarks>
-        /// First the node withdraws its endpoints and waits for its jobs, for up to 25 s at level 2
-        /// of <c>defaults</c>. Message handlers, loops over listeners and open requests then get
+        /// First the node withdraws its endpoints, ends its terms, and waits for their work for up
+        /// to 25 s. Message handlers, loops over listeners and open requests then get
         /// <c>leave_timeout</c> to finish, and can use the whole API meanwhile. A warning counts
         /// the messages that remain. The node does not wait for the handler or loop that calls it.
         /// </remarks>
@@ -263,7 +257,7 @@ namespace ClusterGossip
         public bool Leave(TimeSpan? timeout = null)
         {
             using IDisposable pause = ServingLoop.PauseCallers(true);
-            resigning.Cancel();
+            leaving.Cancel();
             Deadline deadline = new Deadline(timeout);
             Withdraw();
             // One call, because nothing cancels it and leave_timeout bounds it.
@@ -373,12 +367,11 @@ namespace ClusterGossip
         {
             try
             {
-                resigning.Cancel();
+                leaving.Cancel();
                 if (leave)
                 {
                     // Ignore the status: the node may have left already, be banned or have failed,
                     // or the exit hook has closed it first. Close it in all cases.
-                    Native.gossip_abandon_leases(handle.Id);
                     Withdraw();
                     Native.gossip_leave(handle.Id, Timeout.Infinite);
                 }

@@ -37,7 +37,7 @@ namespace ClusterGossip
 
         /// <summary>
         /// Local address to listen on for UDP and TCP, such as :4711, 10.0.0.7:4711 or db1:4711.
-        /// Default: none. Allowed: IP, name, interface or subnet, and ports.
+        /// Default: 127.0.0.1:4711-4774. Allowed: IP, name, interface or subnet, and ports.
         /// </summary>
         public string? Bind
         {
@@ -724,7 +724,7 @@ namespace ClusterGossip
 
         /// <summary>
         /// How long messages are still queued for a listener that was declared dead without
-        /// evidence that its process has exited. Default: 0ms. Allowed: 0ms..24h.
+        /// evidence that its process has exited. Default: 90s. Allowed: 0ms..24h.
         /// </summary>
         public TimeSpan? MessageGrace
         {
@@ -752,7 +752,10 @@ namespace ClusterGossip
             set => this["require_peer"] = value;
         }
 
-        /// <summary>Level of the default behavior. Default: 1. Allowed: 1..2.</summary>
+        /// <summary>
+        /// Selects the defaults, of which there is only one set, so no program needs it. Default:
+        /// 2. Allowed: 2..2.
+        /// </summary>
         public int? Defaults
         {
             get => Typed<int?>("defaults");

@@ -89,10 +89,9 @@ namespace ClusterGossip.Tests
 
         public async Task StoppingHostLogsNoFailedCheck()
         {
-            using IHost host = Worker("Defaults=1", it => it.AddGossipService("web", "text"));
+            using IHost host = Worker("", it => it.AddGossipService("web", "text"));
             await host.StartAsync();
             Until("it is published", () => NodeOf(host).Get("service:web").Count == 1);
-            // At level 1 the checks go on until StopAsync, as they do during a slow withdrawal.
             host.Services.GetRequiredService<IHostApplicationLifetime>().StopApplication();
             await Task.Delay(TimeSpan.FromSeconds(2.5));
             await InTime(host.StopAsync());
@@ -100,9 +99,19 @@ namespace ClusterGossip.Tests
                 Logged.Select(line => line.Text).Where(text => text.Contains("Unhealthy")));
         }
 
-        public Task EndpointIsWithdrawnBeforeTheServerStops() => WithdrawsFirst("Defaults=2");
-
-        public Task EndpointIsWithdrawnFirstAtLevel1Too() => WithdrawsFirst("Defaults=1");
+        public async Task EndpointIsWithdrawnBeforeTheServerStops()
+        {
+            Draining server = new();
+            using IHost host = Worker("", services =>
+                services.AddGossipService("web", "text").AddSingleton<IHostedService>(server));
+            await host.StartAsync();
+            Until("it is published", () => NodeOf(host).Get("service:web").Count == 1);
+            Task stop = host.StopAsync();
+            await InTime(server.Began.Task);
+            Check.Equal(0, NodeOf(host).Get("service:web").Count);
+            server.Done.SetResult();
+            await InTime(stop);
+        }
 
         public void WildcardHttpAddressIsPreferredAndGetsTheAddressOfTheNode()
         {
@@ -160,20 +169,6 @@ namespace ClusterGossip.Tests
 
         private void AddStubbedClient(IServiceCollection services) =>
             AddClient(services).ConfigurePrimaryHttpMessageHandler(() => new Stub(Steps.Enqueue));
-
-        private async Task WithdrawsFirst(string gossip)
-        {
-            Draining server = new();
-            using IHost host = Worker(gossip, services =>
-                services.AddGossipService("web", "text").AddSingleton<IHostedService>(server));
-            await host.StartAsync();
-            Until("it is published", () => NodeOf(host).Get("service:web").Count == 1);
-            Task stop = host.StopAsync();
-            await InTime(server.Began.Task);
-            Check.Equal(0, NodeOf(host).Get("service:web").Count);
-            server.Done.SetResult();
-            await InTime(stop);
-        }
 
         private async Task<WebApplication> Server(Node seed)
         {

@@ -152,7 +152,7 @@ namespace ClusterGossip.Tests
                     }
                 };
                 listener.SetMeasurementEventCallback<double>((instrument, value, tags, state) =>
-                    members[string.Concat(tags.ToArray())] = value);
+                    members[string.Concat(tags.ToArray().Where(tag => tag.Key != "worker"))] = value);
                 await host.StartAsync();
                 listener.Start();
                 listener.RecordObservableInstruments();

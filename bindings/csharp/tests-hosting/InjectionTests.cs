@@ -111,11 +111,10 @@ namespace ClusterGossip.Tests
             Check.Equal(0, Warnings("'Isolated': true", opensFirst: true));
         }
 
-        public async Task LifecycleMethodsNeedTheirOption()
+        public async Task LifecycleMethodsCanBeTurnedOff()
         {
-            using IHost host = BuildStaged(_ => { });
+            using IHost host = BuildStaged(it => it.CallLifecycleMethods = false);
             await host.StartAsync();
-            AwaitLine("LifecycleSkipped", nameof(LeaderJobOptions.CallLifecycleMethods));
             Until("it starts", () => !steps.IsEmpty);
             await host.StopAsync();
             Check.Equal("start stop", string.Join(' ', steps));
@@ -123,7 +122,7 @@ namespace ClusterGossip.Tests
 
         public async Task RetryRunsTheWholeLifecycleAgainAndKeepsTheHost()
         {
-            using IHost host = BuildStaged(it => it.Retry = it.CallLifecycleMethods = true);
+            using IHost host = BuildStaged(_ => { });
             await host.StartAsync();
             AwaitLine("LeaderServiceFailed", nameof(Staged));
             Until("it starts again", () => steps.Count == 9);

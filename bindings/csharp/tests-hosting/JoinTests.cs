@@ -15,7 +15,7 @@ using Microsoft.Extensions.Options;
 
 namespace ClusterGossip.Tests
 {
-    /// <summary>Tests the host's join call, and what level 2 changes in a host.</summary>
+    /// <summary>Tests the host's join call, and the host's start and shutdown.</summary>
     public sealed class JoinTests : JoinFixture
     {
         public void JoinReadsTheVariablesAndTheSectionOverridesThem()
@@ -28,22 +28,30 @@ namespace ClusterGossip.Tests
             using IHost host = Worker("Zone=section");
             host.Start();
             Check.Equal(2, NodeOf(host).Members().Count);
-            Check.Equal("2", NodeOf(host).Setting("defaults"));
             Check.Equal("section", NodeOf(host).Setting("zone"));
             Check.Equal(0, Problems());
         }
 
-        public void OlderCallWarnsOfTheVariablesThatItIgnores()
+        public void EveryNodeReadsTheVariablesUnlessThatIsTurnedOff()
         {
-            using var secret = Variable("CLUSTER_GOSSIP_SECRET", Guid.NewGuid().ToString());
-            using var zone = Variable("CLUSTER_GOSSIP_ZONE", "a");
-            using IHost isolated = Build("'Isolated': true");
-            isolated.Start();
-            Check.Equal(0, Problems());
-            using IHost host = Build("'Zone': 'a'");
+            using var zone = Variable("CLUSTER_GOSSIP_ZONE", "variable");
+            using IHost host = Build("", builder => builder.Services
+                .AddClusterGossip(it => it.Bind = "127.0.0.1:0", "reads")
+                .Configure<NodeSettings>("ignores", it => it.ReadEnvironment = false)
+                .AddClusterGossip(it => it.Bind = "127.0.0.1:0", "ignores"));
+            string ZoneOf(string name) =>
+                host.Services.GetRequiredKeyedService<Node>(name).Setting("zone");
+            Check.Equal("variable", NodeOf(host).Setting("zone"));
+            Check.Equal("variable", ZoneOf("reads"));
+            Check.Equal("", ZoneOf("ignores"));
+        }
+
+        public void IsolatedNodeIgnoresTheVariables()
+        {
+            using var missing = Variable("CLUSTER_GOSSIP_SECRET_FILE", "no such file");
+            using IHost host = Worker("Isolated=true");
             host.Start();
-            AwaitLine("ConfigurationProblem", "ignores CLUSTER_GOSSIP_SECRET. ");
-            Check.Equal("1", NodeOf(host).Setting("defaults"));
+            Check.True(NodeOf(host).IsSynced, "it is synced");
         }
 
         public async Task HealthChecksAreAddedOnce()
@@ -69,16 +77,6 @@ namespace ClusterGossip.Tests
             using IHost host = Worker($"Seeds={stranger.Address}");
             Check.Contains(stranger.Address,
                 Check.Throws<GossipTimeoutException>(host.Start).Message);
-        }
-
-        public void IsolatedNodeKeepsItsLevel()
-        {
-            using var missing = Variable("CLUSTER_GOSSIP_SECRET_FILE", "no such file");
-            using IHost joined = Worker("Isolated=true");
-            using IHost configured = Build("'Isolated': true, 'Defaults': 2");
-            using IHost older = Build("'Isolated': true");
-            Check.Equal("2 2 1", string.Join(' ',
-                new[] { joined, configured, older }.Select(it => NodeOf(it).Setting("defaults"))));
         }
 
         public void WarmUpIsImpliedUnlessItIsTurnedOff()
@@ -129,18 +127,6 @@ namespace ClusterGossip.Tests
             Check.True(!Logged.Any(line => line.Id.Name == "BackgroundServiceFaulted"), "no fault");
         }
 
-        public async Task LeaderJobOfLevel1RunsUntilTheServerHasDrained()
-        {
-            Draining server = new();
-            using IHost host = Worker("Defaults=1", it => AddLeader(it, server));
-            await host.StartAsync();
-            Task stop = await BeginStop(host, server);
-            Check.Equal("leads", string.Join(' ', Steps));
-            server.Done.SetResult();
-            await InTime(stop);
-            Check.Equal("last step", Steps.Last());
-        }
-
         public async Task NodeLeavesInOrderAfterTheServerHasUsedAllTheTime()
         {
             Node peer = Open();
@@ -168,19 +154,18 @@ namespace ClusterGossip.Tests
             Check.Equal(5 * second, LeaveTimeout("Isolated=true", 6 * second));
             Check.Equal(600 * second, LeaveTimeout("", Timeout.InfiniteTimeSpan));
             Check.Equal(7 * second, LeaveTimeout("LeaveTimeout=7s", 120 * second));
-            Check.Equal(second, LeaveTimeout("Defaults=1", 120 * second));
             // Without an explicit leave_timeout, the core gives a job 25 s.
             Check.Equal(second, LeaveTimeout("", 30 * second));
         }
 
         public void WarningsGoToStandardErrorWithoutALogger()
         {
-            using var secret = Variable("CLUSTER_GOSSIP_SECRET", Guid.NewGuid().ToString());
+            Node stranger = Open(new NodeSettings { Cluster = "other" });
             using StandardError error = new();
-            using IHost host = Build("", builder =>
-                builder.Services.AddSingleton<ILoggerFactory>(NullLoggerFactory.Instance));
+            using IHost host = Build($"'Seeds': '{stranger.Address}', 'SyncTimeout': '100ms'",
+                it => it.Services.AddSingleton<ILoggerFactory>(NullLoggerFactory.Instance));
             host.Start();
-            Check.Contains("ignores CLUSTER_GOSSIP_SECRET", error.Text);
+            Check.Contains(stranger.Address, error.Text);
         }
 
         [SuppressMessage("Performance", "CA1822", Justification = "Tests are instance methods.")]

@@ -25,8 +25,9 @@ namespace ClusterGossip.Tests
             Until("a round trip is measured",
                 () => exporter.Collect()[Prefix + "rtt_seconds_bucket[le, +Inf]"] > 0);
             Check.Equal(
-                node.MetricSamples().Select(each => each.Name + string.Concat(each.Labels)).Order(),
+                node.MetricSamples().Select(each => Series(each.Name, each.Labels)).Order(),
                 exporter.Collect().Keys.Order());
+            Check.Equal(node.Address.Split(':')[1], exporter.Workers.Single());
         }
 
         public void ShippedQueriesFindTheirNames()
@@ -166,6 +167,10 @@ namespace ClusterGossip.Tests
             Check.Equal(count, exporter.Collect().Count);
         }
 
+        /// <summary>Names a series without its label worker, which is a random port.</summary>
+        private static string Series<T>(string name, IEnumerable<KeyValuePair<string, T>> labels) =>
+            name + string.Concat(labels.Where(label => label.Key != "worker"));
+
         /// <summary>Waits, because the node's metrics count a write after Set returns.</summary>
         private static void Write(Node node, int bytes)
         {
@@ -239,12 +244,17 @@ namespace ClusterGossip.Tests
                     }
                 };
                 listener.SetMeasurementEventCallback<double>((instrument, value, tags, _) =>
-                    series.Add(instrument.Name + string.Concat(tags.ToArray()), value));
+                {
+                    series.Add(Series(instrument.Name, tags.ToArray()), value);
+                    Workers.Add(tags.ToArray().SingleOrDefault(tag => tag.Key == "worker").Value);
+                });
                 listener.Start();
                 Check.True(Instruments.Count != 0, "the factory has made the meter");
             }
 
             internal List<Instrument> Instruments { get; } = new();
+
+            internal HashSet<object> Workers { get; } = new();
 
             public void Dispose() => listener.Dispose();
 

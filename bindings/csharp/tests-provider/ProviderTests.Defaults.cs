@@ -8,35 +8,25 @@ using Proto.Cluster;
 
 namespace ClusterGossip.Tests
 {
-    /// <content>Address conflicts, the log, and what level 2 changes.</content>
+    /// <content>Address conflicts, the log, the weight and the actor counts.</content>
     public sealed partial class ProviderTests
     {
         private const string Conflict = "both advertise actors.example:";
 
-        public async Task AddressConflictIsLoggedAtBothMembers()
+        public async Task AddressConflictIsLoggedAndFailsTheStart()
         {
             using IHost host = Build("");
             using Subscription log = CaptureLog(host);
             using Actors first = await Start(null);
             using Actors second = AtAddressOf(first, first, _ => { });
-            await second.Provider.StartMemberAsync(second.Cluster);
-            foreach (Actors member in new[] { first, second })
-            {
-                string text = $"{member.Provider.Node.Address} {Conflict}";
-                Until(text, () => Logged.Any(line => line.Text.Contains(text)));
-            }
-        }
-
-        public async Task AddressConflictFailsTheStartAtLevel2()
-        {
-            using Actors first = await StartAtLevel2(null);
-            using Actors second = AtAddressOf(first, first, it => it.Defaults = 2);
             Exception error = await Check.ThrowsAsync<GossipSettingException>(
                 second.Provider.StartMemberAsync(second.Cluster));
             Check.Contains(Conflict, error.Message);
+            string text = $"{first.Provider.Node.Address} {Conflict}";
+            Until(text, () => Logged.Any(line => line.Text.Contains(text)));
             Check.Equal(error, second.Provider.StopReason);
             second.Lists();
-            using Actors third = await StartAtLevel2(first);
+            using Actors third = await Start(first);
             first.Lists(first.Id, third.Id);
         }
 
@@ -60,31 +50,28 @@ namespace ClusterGossip.Tests
             await Task.WhenAny(start);
         }
 
-        public async Task ProviderOwnsNoKeysAtLevel2UnlessItHasAWeight()
+        public async Task ProviderOwnsNoKeysUnlessItHasAWeight()
         {
-            using Actors member = await StartAtLevel2(null);
+            using Actors member = await Start(null);
             Node application = Open(member.Provider.Node);
             await application.WaitSyncedAsync(Patience);
             Check.Equal(application.Id, application.Owners("key", 2).Single().Id);
-            using Actors weighted = await StartAtLevel2(member, it => it.Weight = 3);
+            using Actors weighted = await StartWith(member, it => it.Weight = 3);
             Check.Equal("3", weighted.Provider.Node.Setting("weight"));
-            using Actors older = await Start(member);
-            Check.Equal("1", older.Provider.Node.Setting("weight"));
         }
 
-        public async Task ActorCountsReachOtherProcessesAtLevel2()
+        public async Task ActorCountsReachOtherProcesses()
         {
-            using Actors older = await Start(null);
-            using Actors member = await StartAtLevel2(older, it => it["heartbeat_interval"] = 10);
+            using Actors first = await Start(null);
+            using Actors member = await StartWith(first, it => it["heartbeat_interval"] = 10);
             int reads = 0;
             long carts = 30;
             static MemberHeartbeat Counting(long count) =>
                 new(new(new Dictionary<string, long> { ["cart"] = count }));
-            older.Cluster.Gossip.Heartbeats = () => new() { [older.Id] = Counting(1) };
             member.Cluster.Gossip.Heartbeats = () => ++reads == 1
                 ? throw new TimeoutException("the gossip actor is busy")
-                : new() { [older.Id] = Counting(1), [member.Id] = Counting(carts) };
-            Node reader = Open(older.Provider.Node);
+                : new() { [first.Id] = Counting(1), [member.Id] = Counting(carts) };
+            Node reader = Open(first.Provider.Node);
             long Total() => reader.Get(Compat.GossipKeys.Heartbeat).Values.Sum(entry => Compat
                 .MemberHeartbeat.Parse(entry.Raw).ActorStatistics.ActorCount.Values.Sum());
             Until("the count arrives", () => Total() == 30);
@@ -96,9 +83,9 @@ namespace ClusterGossip.Tests
         {
             using IHost host = Build("");
             using Subscription log = CaptureLog(host);
-            void Configure(NodeSettings it) => (it.Defaults, it["roster_rule"]) = (2, rule);
-            using Actors first = await StartAtLevel2(null, Configure);
-            using Actors crashed = await StartAtLevel2(first, Configure);
+            void Configure(NodeSettings it) => it["roster_rule"] = rule;
+            using Actors first = await StartWith(null, Configure);
+            using Actors crashed = await StartWith(first, Configure);
             first.Lists(first.Id, crashed.Id);
             // The new node has another port, so only failure detection removes its predecessor.
             using Actors restarted = AtAddressOf(crashed, first, Configure);
@@ -117,13 +104,9 @@ namespace ClusterGossip.Tests
         }
 
         [SuppressMessage("Performance", "CA1822", Justification = "Uses the fixture.")]
-        private async Task<Actors> StartAtLevel2(Actors seed, Action<NodeSettings> configure = null)
+        private async Task<Actors> StartWith(Actors seed, Action<NodeSettings> configure)
         {
-            Actors actors = new(ClusterName, seed, settings =>
-            {
-                settings.Defaults = 2;
-                configure?.Invoke(settings);
-            });
+            Actors actors = new(ClusterName, seed, configure);
             await actors.Provider.StartMemberAsync(actors.Cluster);
             return actors;
         }

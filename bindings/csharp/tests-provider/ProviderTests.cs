@@ -117,10 +117,10 @@ namespace ClusterGossip.Tests
             using Actors first = await Start(null);
             using Actors former = await Start(first);
             first.Lists(first.Id, former.Id);
-            using Actors later = new Actors(ClusterName, first);
-            later.Cluster.MemberList.Self.Port = former.Cluster.MemberList.Self.Port;
-            await later.Provider.StartMemberAsync(later.Cluster);
-            later.Lists(first.Id, later.Id);
+            // A plain node, because a provider does not start at a running member's address.
+            const string Key = "protoactor:member";
+            Node later = Open(new NodeSettings { RosterKey = Key }, first.Provider.Node);
+            later.SetJson(Key, former.Provider.Node.GetOwn(Key).Value);
             first.Lists(first.Id, later.Id);
             former.Lists(first.Id, former.Id);
             Check.Equal(false, first.Cluster.MemberList.HasRaced);

@@ -41,7 +41,6 @@ namespace ClusterGossip.Tests
             Replies(7L, node.OnRequest("t", async _ => await Task.FromResult(7)));
             Replies(7L, Messages.OnRequest("t", async _ => await Task.FromResult(7)));
             Replies(7L, Messages.OnRequest("t", _ => 7));
-            // The overload to which an already compiled program is bound.
             node.OnRequest("t", new Func<Change, object>(_ => Fail("late")));
             Check.Contains("late", Check.Throws<GossipException>(() => Ask()).Message);
         }
@@ -53,7 +52,11 @@ namespace ClusterGossip.Tests
             node.Changed += async (sender, change) => await Fail("c");
             node.OnFold("t", all => 0, async _ => await Fail("d"));
             Messages.OnMessage("t", new Action<Change>(async _ => await Fail("e")));
-            AllFail("abcde");
+            node.ViewShared("t", added: async _ => await Fail("f"), removed: _ => { });
+            node.View("t", added: _ => Fail("g"));
+            node.OnFold("t", all => 0, _ => Fail("h"));
+            node.HandlerFailed += async (sender, failure) => await Fail("expected by a test");
+            AllFail("abcdefgh");
         }
 
         public void TasksOfHandlersAreObserved()
@@ -66,12 +69,12 @@ namespace ClusterGossip.Tests
             node.SubscribeShared("t", _ => throw new IOException("f"));
             Messages.OnMessage("t", _ => failures.Enqueue("g"));
             node.OnMessage("t", _ => Fail("h").GetAwaiter().GetResult());
-            Values.SubscribeShared("t", _ => Fail("i"), sequential: true);
+            Values.SubscribeShared("t", _ => Fail("i"));
             Values.SubscribeShared("t", _ => Fail("j"), sequential: false);
             AllFail("abcdefghij");
         }
 
-        public void LambdasThatFitAnActionDoNotWaitForTheirTasks()
+        public void CallsOverlapIfSequentialIsFalse()
         {
             var release = new TaskCompletionSource<int>();
             int calls = 0;
@@ -82,17 +85,14 @@ namespace ClusterGossip.Tests
             }
             Subscription[] all =
             {
-                node.SubscribeShared("t", async it => await Begin(it)),
-                node.SubscribeShared("t", it => _ = Begin(it)),
+                node.SubscribeShared("t", async it => await Begin(it), sequential: false),
+                Values.SubscribeShared("t", Begin, sequential: false),
+                node.OnMessage("t", async it => await Begin(it), sequential: false),
+                node.Subscribe(Begin, sequential: false),
 #if NET
-                node.SubscribeShared("t", it => new ValueTask(Begin(it))),
-                node.SubscribeShared("t", it => new ValueTask<int>(Begin(it))),
-                node.OnMessage("t", it => new ValueTask(Begin(it))),
-                node.OnMessage("t", it => new ValueTask<int>(Begin(it))),
-                node.Subscribe(it => new ValueTask(Begin(it))),
-                node.Subscribe(it => new ValueTask<int>(Begin(it))),
-                node.Subscribe(new ChangeFilter(), it => new ValueTask(Begin(it))),
-                node.Subscribe(new ChangeFilter(), it => new ValueTask<int>(Begin(it))),
+                node.SubscribeShared("t", it => new ValueTask(Begin(it)), sequential: false),
+                node.OnMessage("t", it => new ValueTask<int>(Begin(it)), sequential: false),
+                node.Subscribe(it => new ValueTask(Begin(it)), sequential: false),
 #endif
             };
             for (int round = 1; round <= 2; round++)
@@ -105,11 +105,61 @@ namespace ClusterGossip.Tests
             release.SetResult(0);
         }
 
-        public void SequentialCallsForSharedValuesDoNotOverlap()
+        public void CallsForSharedValuesDoNotOverlap()
         {
             Waits(work => node.SubscribeShared("t", async _ => await work(), sequential: true));
-            Waits(work => Values.SubscribeShared("t", async _ => await work(), sequential: true));
-            Waits(work => Values.SubscribeShared("t", _ => work(), sequential: true));
+            Waits(work => node.SubscribeShared("t", async _ => await work()));
+            Waits(work => node.SubscribeShared("t", async _ => { await work(); }));
+            Waits(work => node.SubscribeShared("t", _ => work()));
+            Waits(work => Values.SubscribeShared("t", async _ => await work()));
+            Waits(work => Values.SubscribeShared("t", _ => work()));
+        }
+
+        public void HandlersOfViewsAndFoldsDoNotOverlap()
+        {
+            Waits(work => node.ViewPrefix("t", added: _ => work()).Subscription);
+            Waits(work => node.ViewShared<long>("t", added: async _ => await work()).Subscription);
+            Waits(work => node.ViewPrefix("t", added: async _ => await work(), removed: _ => { })
+                .Subscription);
+            Waits(work => node.OnFold("fold", Refold, _ => work()));
+            Waits(work => node.OnFold<int>("fold", Refold, async _ => await work()));
+        }
+
+        public void AsyncVoidHandlersDoNotOverlap()
+        {
+            Waits(work => node.Subscribe(new Action<Change>(async _ => await work())));
+            Waits(work => Messages.OnMessage("t", new Action<Change>(async _ => await work())));
+            Waits(work =>
+            {
+                EventHandler<Change> handler =
+                    async (sender, change) => await work().ConfigureAwait(false);
+                node.Changed += handler;
+                return Subscription.Create(() => node.Changed -= handler);
+            });
+        }
+
+        public async Task AsyncEventHandlerCanDisposeOfItsNode()
+        {
+            var done = new TaskCompletionSource<bool>();
+            node.Changed += async (sender, change) =>
+            {
+                await Task.Delay(1).ConfigureAwait(false);
+                node.Dispose();
+                done.SetResult(true);
+            };
+            node.Set("t", 1);
+            await InTime(done.Task);
+        }
+
+        public void LambdaWithAPlainResultKeepsItsHandlerGroup()
+        {
+            var threads = new ConcurrentDictionary<string, Thread>();
+            var filter = new ChangeFilter { HandlerGroup = this };
+            node.Subscribe(filter, _ => { threads["action"] = Thread.CurrentThread; });
+            node.Subscribe(filter, _ => threads["result"] = Thread.CurrentThread);
+            node.Set("t", 1);
+            Until("both are called", () => threads.Count == 2);
+            Check.Equal(threads["action"], threads["result"]);
         }
 
         public void AsyncLambdasThatReturnAValueDoNotOverlap()
@@ -123,7 +173,7 @@ namespace ClusterGossip.Tests
         {
             Check.Throws<ArgumentNullException>(() => node.OnRequest("t", null));
             Check.Throws<ArgumentNullException>(() => node.OnRequest<int>("t", null));
-            Check.Throws<ArgumentNullException>(() => node.SubscribeShared("t", null));
+            Check.Throws<ArgumentNullException>(() => node.SubscribeShared<Task>("t", null));
         }
 #if NET
 
@@ -150,29 +200,31 @@ namespace ClusterGossip.Tests
             node.Subscribe(new ChangeFilter(), _ => new ValueTask<int>(Fail("h")));
             node.SubscribeShared("t", _ => new ValueTask(Fail("i")));
             node.SubscribeShared("t", _ => new ValueTask<int>(Fail("j")));
-            Values.SubscribeShared("t", _ => new ValueTask(Fail("k")), sequential: true);
-            Source.Subscribe(new ChangeFilter(), _ => new ValueTask(Fail("l")), sequential: true);
+            Values.SubscribeShared("t", _ => new ValueTask(Fail("k")));
+            Source.Subscribe(new ChangeFilter(), _ => new ValueTask(Fail("l")));
             Source.Subscribe(new ChangeFilter(), _ => new ValueTask(Fail("m")), sequential: false);
             AllFail("abcdefghijklm");
         }
 
-        public void SequentialCallsWaitForValueTasks()
+        public void CallsWaitForValueTasks()
         {
-            Waits(work => node.OnMessage("t", _ => new ValueTask(work()), sequential: true));
-            Waits(work => node.OnMessage("t", _ => new ValueTask<int>(work()), sequential: true));
-            Waits(work => node.Subscribe(_ => new ValueTask(work()), sequential: true));
-            Waits(work => node.SubscribeShared("t", _ => new ValueTask(work()), sequential: true));
+            Waits(work => node.OnMessage("t", _ => new ValueTask(work())));
+            Waits(work => node.OnMessage("t", _ => new ValueTask<int>(work())));
+            Waits(work => node.Subscribe(_ => new ValueTask(work())));
+            Waits(work => node.SubscribeShared("t", _ => new ValueTask(work())));
+            Waits(work => node.ViewPrefix("t", added: _ => new ValueTask(work())).Subscription);
             Waits(work => Messages.OnMessage("t", _ => new ValueTask(work())));
-            Waits(work => Source.Subscribe(
-                new ChangeFilter(), _ => new ValueTask<int>(work()), sequential: true));
+            Waits(work => Values.SubscribeShared("t", _ => new ValueTask(work())));
+            Waits(work => Source.Subscribe(new ChangeFilter(), _ => new ValueTask<int>(work())));
+            Waits(work => node.OnFold("fold", Refold, _ => new ValueTask(work())));
         }
 
         public void WrapperOfSharedValuesWaitsAndReportsFailures()
         {
             ISharedValues wrapper = DispatchProxy.Create<ISharedValues, Wrapper>();
             ((Wrapper)wrapper).Target = node;
-            Waits(work => wrapper.SubscribeShared("t", _ => work(), sequential: true));
-            wrapper.SubscribeShared("t", _ => Fail("a"), sequential: true);
+            Waits(work => wrapper.SubscribeShared("t", _ => work()));
+            wrapper.SubscribeShared("t", _ => Fail("a"));
             AllFail("a");
         }
 
@@ -209,6 +261,9 @@ namespace ClusterGossip.Tests
             await Task.Yield();
             throw new IOException(name);
         }
+
+        /// <summary>A fold whose result always differs, and that causes the next fold.</summary>
+        private int Refold(object entries) => (int)node.Set("fold", 0);
 
         private object Ask() =>
             Messages.RequestAsync("t", 0, timeout: Patience).GetAwaiter().GetResult().Value;

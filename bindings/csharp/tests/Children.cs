@@ -53,7 +53,7 @@ namespace ClusterGossip.Tests
                     return 0;
 #endif
                 case "open":
-                    Report(() => new Node().Dispose());
+                    Report(() => Node.FromText("bind=127.0.0.1:0").Dispose());
                     return 0;
                 case "context":
                     Context();

@@ -48,10 +48,11 @@ namespace ClusterGossip.Tests
             }
         }
 
-        public void BanIsAMethodWithOneParameterToo()
+        public void BanNeedsOnlyAMember()
         {
             Node node = Open();
-            new List<string> { "one", "two" }.ForEach(node.Ban);
+            node.Ban("one");
+            node.Ban("two");
             Check.Equal(new[] { "one", "two" }, node.GetBans().Select(ban => ban.Member));
             Check.True(node.GetBans().All(ban => ban.Reason.Length == 0 && ban.Left == null),
                 "the bans have neither a reason nor an end");

@@ -81,12 +81,13 @@ namespace ClusterGossip.Tests
             List<object> notes = new List<object>();
             ManualResetEvent done = new ManualResetEvent(false);
             Subscription subscription = null;
+            ulong before = reader.Set("answer", 0);
             ChangeFilter filter = new ChangeFilter { Key = "question", NoSelf = true };
             subscription = reader.Subscribe(filter, change =>
             {
                 try
                 {
-                    notes.Add(reader.Set("answer", change.As<long>()));
+                    notes.Add(reader.Set("answer", change.As<long>()) - before);
                     notes.Add(reader.Get("question")[writer.Id].Value);
                     notes.Add(reader.Members().Count);
                     reader.WaitForMembers(2, Patience);

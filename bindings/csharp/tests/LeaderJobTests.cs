@@ -18,13 +18,15 @@ namespace ClusterGossip.Tests
             Check.True(await Open().RunIfElectedAsync("job", Nothing, options, Patience), "it ran");
         }
 
-        public async Task JobCampaignsAgainUntilItFailsAsTheLeader()
+        public async Task JobWithoutRetryCampaignsAgainUntilItFailsAsTheLeader()
         {
             Node node = Open();
+            LeaderJobOptions options = Steady;
+            options.Retry = false;
             int runs = 0;
             await Check.ThrowsAsync<FormatException>(InTime(node.RunAsLeaderAsync("job",
                 (lead, token) => ++runs < 3 ? Task.CompletedTask : throw new FormatException(),
-                Steady)));
+                options)));
             Check.Equal(3, runs);
             Check.Equal(null, node.Leader("job"));
         }
@@ -33,7 +35,6 @@ namespace ClusterGossip.Tests
         {
             Node node = Open();
             LeaderJobOptions options = Steady;
-            options.Retry = true;
             using CancellationTokenSource cancel = new CancellationTokenSource();
             int runs = 0;
             Task Work(Leadership lead, CancellationToken token)
@@ -73,6 +74,7 @@ namespace ClusterGossip.Tests
         {
             Node node = Open();
             LeaderJobOptions options = Steady;
+            options.Retry = false;
             options.Watchdog = TimeSpan.FromMilliseconds(100);
             int runs = 0;
             async Task Work(Leadership lead, CancellationToken token)
@@ -117,7 +119,7 @@ namespace ClusterGossip.Tests
             Check.Equal(false, await nodes[1].RunIfElectedAsync("job", Nothing, Steady, Patience));
         }
 
-        public async Task LeaseRunsOutIfTheNodeIsDisposedOfDuringTheWork()
+        public async Task LeaseRunsOutIfTheWorkOutlastsTheShutdown()
         {
             Node[] pair = Pair();
             Node[] nodes = { pair[0], pair[1], Open(pair[0]) };
@@ -125,6 +127,7 @@ namespace ClusterGossip.Tests
                 node => node.LeadAsync("job", 2, TimeSpan.FromSeconds(1), Patience));
             Task<Leadership> won = await Task.WhenAny(waits);
             using Leadership first = await won;
+            nodes[Array.IndexOf(waits, won)].Reconfigure("leave_timeout", "100ms");
             DateTime promised = DateTime.UtcNow + first.TimeLeft;
             nodes[Array.IndexOf(waits, won)].Dispose();
             using Leadership second = await await Task.WhenAny(waits.Where(wait => wait != won));

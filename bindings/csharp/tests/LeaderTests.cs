@@ -49,29 +49,44 @@ namespace ClusterGossip.Tests
             Check.Equal(TimeSpan.Zero, lead.TimeLeft);
         }
 
-        public void NodeCancelsTheTokenBeforeItLeaves()
+        public async Task LeavingCancelsTheTokenAndWaitsUntilTheTermIsDisposedOf()
+        {
+            Func<Node, Task>[] ends =
+            {
+                node => node.CloseAsync(),
+                node => node.LeaveAsync(),
+                node => Task.Run(() => node.Leave()),
+            };
+            foreach (Func<Node, Task> end in ends)
+            {
+                Node node = Open(new NodeSettings { LeaveTimeout = Long + Long });
+                Leadership lead = await node.LeadAsync("cron", lease: Long, timeout: Patience);
+                Task ending = end(node);
+                Wait(lead.Token.WaitHandle, "the token is cancelled");
+                await Task.Delay(100);
+                Check.True(!ending.IsCompleted, "the node waits for the work");
+                Check.Equal(node.Id, node.Leader("cron")?.Id, "the holder of the lease");
+                Task again = node.LeadAsync("other");
+                await InTime(Task.WhenAny(again));
+                Check.True(again.IsFaulted, "a node that leaves does not stand again");
+                lead.Dispose();
+                await InTime(ending);
+            }
+        }
+
+        public async Task NodeDoesNotWaitForTheTermOfTheThreadThatEndsIt()
         {
             Action<Node>[] ends =
-            {
-                node => node.Dispose(),
-                node => node.Kill(),
-                node => node.Leave(),
-                node => node.LeaveAsync().Wait(),
-            };
+                { node => node.Dispose(), node => node.Kill(), node => node.Leave() };
             foreach (Action<Node> end in ends)
             {
-                Node node = Open();
-                using Leadership lead = node.Lead("cron", lease: Long, timeout: Patience);
-                TimeSpan leftAtStop = TimeSpan.Zero;
-                Task again = null;
-                lead.Token.Register(() =>
+                Node node = Open(new NodeSettings { LeaveTimeout = Long + Long });
+                await InTime(Task.Run(() =>
                 {
-                    leftAtStop = lead.TimeLeft;
-                    again = node.LeadAsync("other");
-                });
-                end(node);
-                Check.True(leftAtStop > TimeSpan.Zero, "the work was stopped within the term");
-                Check.True(again.IsFaulted, "a node that leaves does not stand again");
+                    using Leadership lead = node.Lead("cron", lease: Long, timeout: Patience);
+                    end(node);
+                    Wait(lead.Token.WaitHandle, "the token is cancelled");
+                }));
             }
         }
 

@@ -21,14 +21,17 @@ namespace ClusterGossip.Tests
 
         public void TextOfSeveralNodesDescribesEachFamilyOnce()
         {
-            Node node = Open();
+            Node node = Open(), odd = Open();
             string one = node.MetricsText(), both =
-                Node.MetricsText(new Dictionary<string, Node> { ["x"] = node, [OddName] = Open() });
+                Node.MetricsText(new Dictionary<string, Node> { ["x"] = node, [OddName] = odd });
             Check.Equal(Lines(one, '#'), Lines(both, '#'));
             Check.Equal(2 * Lines(one, 'c').Length, Lines(both, 'c').Distinct().Count());
-            Check.Contains("\ncluster_gossip_members{node=\"x\",status=\"alive\"} 1\n", both);
-            Check.Contains("\ncluster_gossip_isolated{node=\"x\"} 0\n"
-                + @"cluster_gossip_isolated{node=""a \""b\"",c=} \\n""} 0", both);
+            string Worker(Node of) => $"worker=\"{of.Address.Split(':')[1]}\"";
+            Check.Contains("\ncluster_gossip_members{node=\"x\",status=\"alive\","
+                + Worker(node) + "} 1\n", both);
+            Check.Contains($"\ncluster_gossip_isolated{{node=\"x\",{Worker(node)}}} 0\n"
+                + @"cluster_gossip_isolated{node=""a \""b\"",c=} \\n"","
+                + Worker(odd) + "} 0", both);
         }
 
         private static string[] Lines(string text, char first) =>

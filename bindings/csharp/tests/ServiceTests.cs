@@ -2,6 +2,7 @@ using System;
 using System.Collections.Concurrent;
 using System.Collections.Generic;
 using System.Diagnostics;
+using System.Diagnostics.CodeAnalysis;
 using System.Linq;
 using System.Text;
 using System.Threading;
@@ -9,25 +10,20 @@ using System.Threading.Tasks;
 
 namespace ClusterGossip.Tests
 {
-    /// <summary>Tests Join, services, schedules, and the binding's part of level 2.</summary>
+    /// <summary>Tests Join, services, schedules and the defaults.</summary>
     public sealed class ServiceTests : Fixture
     {
         private static NodeSettings Loopback => new NodeSettings { Bind = "127.0.0.1:0" };
-
-        private static NodeSettings Level2 => new NodeSettings { Defaults = 2 };
 
         public async Task JoinReturnsASyncedNodeAndLeavesTheSettingsAlone()
         {
             NodeSettings settings = Loopback;
             using Node first = Node.Join(ClusterName, settings);
             Check.True(first.IsSynced, "it is synced");
-            Check.Equal("2", first.Setting("defaults"));
             Check.Equal(null, settings.Cluster);
             settings.Seeds = new[] { first.Address };
-            settings.Defaults = 1;
             using Node second = await Node.JoinAsync(ClusterName, settings);
             Check.Equal(2, second.Members().Count);
-            Check.Equal("1", second.Setting("defaults"));
             Check.Throws<ArgumentNullException>(() => Node.Join(null, Loopback));
         }
 
@@ -114,7 +110,7 @@ namespace ClusterGossip.Tests
         [Slow]
         public async Task ScheduleSurvivesAnExceptionAndStopWaitsForAnUncanceledRun()
         {
-            Node node = Open(Level2);
+            Node node = Open();
             ConcurrentQueue<ScheduledRun> runs = new ConcurrentQueue<ScheduledRun>();
             TaskCompletionSource<bool> release = new TaskCompletionSource<bool>();
             bool wasCanceled = true;
@@ -154,9 +150,9 @@ namespace ClusterGossip.Tests
             await InTime(canceled.Task);
         }
 
-        public async Task Level2RetriesALeaderJobUnlessRetryIsFalse()
+        public async Task LeaderJobIsRetriedUnlessRetryIsFalse()
         {
-            Node node = Open(Level2);
+            Node node = Open();
             int runs = 0;
             Task Fail(Leadership lead, CancellationToken token)
             {
@@ -171,26 +167,35 @@ namespace ClusterGossip.Tests
             await InTime(job);
         }
 
-        public void OnlyLevel2ReadsTextAsABooleanOrANumber()
+        public void SharedTextIsReadAsABooleanOrANumber()
         {
-            foreach (int level in new[] { 1, 2 })
-            {
-                Node node = Open(new NodeSettings { Defaults = level });
-                node.WaitSynced(Patience);
-                node.Share("flag", "false");
-                node.Share("limit", "42");
-                Check.Equal(level == 1, node.SharedValue("flag", true));
-                Check.Equal(level == 1 ? 1 : 42, node.SharedValue("limit", 1));
-                Check.Equal("false", node.SharedValue("flag", ""));
-                Check.Equal(1, node.SharedValue("flag", 1));
-            }
+            Node node = Open();
+            node.WaitSynced(Patience);
+            node.Share("flag", "false");
+            node.Share("limit", "42");
+            Check.Equal(false, node.SharedValue("flag", true));
+            Check.Equal(42, node.SharedValue("limit", 1));
+            Check.Equal("false", node.SharedValue("flag", ""));
+            Check.Equal(1, node.SharedValue("flag", 1));
         }
 
-        public async Task Level2AnnouncesTheDepartureWhenLeaveTimesOut()
+        public void DefaultsSettingAcceptsOnly2()
+        {
+            Open(new NodeSettings { Defaults = 2 });
+            Check.Contains("defaults", Check.Throws<GossipSettingException>(
+                () => Open(new NodeSettings { Defaults = 1 })).Message);
+        }
+
+        [SuppressMessage("Performance", "CA1822", Justification = "Tests are instance methods.")]
+        public void ConstructorNeedsAClusterOrAnAddress() =>
+            Check.Contains("cluster", Check.Throws<GossipSettingException>(
+                () => new Node(new NodeSettings()).Dispose()).Message);
+
+        public async Task DepartureIsAnnouncedWhenLeaveTimesOut()
         {
             Node peer = Open();
             Node node = Open(
-                new NodeSettings { Defaults = 2, LeaveTimeout = TimeSpan.FromMinutes(10) }, peer);
+                new NodeSettings { LeaveTimeout = TimeSpan.FromMinutes(10) }, peer);
             node.WaitSynced(Patience);
             TaskCompletionSource<bool> started = new TaskCompletionSource<bool>();
             node.OnMessage("topic", _ =>
@@ -205,9 +210,9 @@ namespace ClusterGossip.Tests
         }
 #if NET
 
-        public void Level2AwaitsAValueTaskHandlerUnlessSequentialIsFalse()
+        public void ValueTaskHandlerIsAwaitedUnlessSequentialIsFalse()
         {
-            Node node = Open(Level2);
+            Node node = Open();
             node.WaitSynced(Patience);
             TaskCompletionSource<bool> release = new TaskCompletionSource<bool>();
             int[] calls = new int[3];

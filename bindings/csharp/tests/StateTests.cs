@@ -222,12 +222,12 @@ namespace ClusterGossip.Tests
                 new string('k', 255), "new\nline=,", new string('ü', 127) })
             {
                 Node node = Open(new NodeSettings { ["cluster"] = "apart" });
-                node.Set(key, 1);
+                ulong first = node.Set(key, 1);
                 node.Set(key, 2);
                 Entry entry = node.GetOwn(key);
                 Check.Equal(key, entry.Key);
                 Check.Equal(2L, entry.Value);
-                Check.Equal(2UL, entry.Seq);
+                Check.Equal(first + 1, entry.Seq);
                 Check.Equal(2L, node.Get(key)[node.Id].Value);
                 Check.Equal(new[] { key }, node.Entries().Select(each => each.Key));
                 node.Delete(key);
@@ -238,12 +238,12 @@ namespace ClusterGossip.Tests
         public void EntryTellsWhereItIsFrom()
         {
             Node node = Open(new NodeSettings { ["id"] = "writer" });
-            Check.Equal(1UL, node.Set("key", "a"));
-            Check.Equal(2UL, node.Set("other", "b"));
-            Check.Equal(3UL, node.Set("key", "c"));
+            ulong first = node.Set("key", "a");
+            Check.Equal(first + 1, node.Set("other", "b"));
+            Check.Equal(first + 2, node.Set("key", "c"));
             Entry entry = node.GetOwn("key");
             Check.Equal("writer", entry.Member);
-            Check.Equal(3UL, entry.Seq);
+            Check.Equal(first + 2, entry.Seq);
             Check.Equal(MemberStatus.Alive, entry.MemberStatus);
             Check.Equal(node.Self.Generation, entry.Generation);
             Check.True(entry.Generation > 0 && entry.Age >= TimeSpan.Zero, "generation and age");
@@ -346,13 +346,14 @@ namespace ClusterGossip.Tests
         {
             Node[] pair = Pair();
             Node first = pair[0], second = pair[1];
-            first.Set("seen", "value");
+            ulong written = first.Set("seen", "value");
             Check.Contains(first.Id, first.Describe());
             Check.Contains(first.Address, first.Describe());
             Check.Contains("seen", Encoding.UTF8.GetString(first.Snapshot()));
             Check.Contains("\"seen\"", first.SnapshotJson());
-            // The engine counts the keys, and learns of a set a moment later.
-            Until("the key is counted", () => Check.Same(1.0, first.Metrics()["keys"]));
+            // The engine counts the keys, and learns of a set a moment later. Each node also has an
+            // entry for its message_grace.
+            Until("the key is counted", () => Check.Same(3.0, first.Metrics()["keys"]));
             Check.Equal(2.0, first.Metrics()["members_present"]);
             Check.Contains("# TYPE", first.MetricsText());
             Until("what the other holds is proven", () =>
@@ -360,7 +361,7 @@ namespace ClusterGossip.Tests
                 IReadOnlyDictionary<string, ulong> row;
                 ulong seq;
                 return first.Offsets().TryGetValue(second.Id, out row)
-                    && row.TryGetValue(first.Id, out seq) && seq == 1;
+                    && row.TryGetValue(first.Id, out seq) && seq >= written;
             });
         }
 

@@ -3,7 +3,7 @@ module github.com/cluster-gossip/cluster-gossip/bindings/go/pb
 go 1.24
 
 require (
-	github.com/cluster-gossip/cluster-gossip/bindings/go v0.4.0
+	github.com/cluster-gossip/cluster-gossip/bindings/go v0.5.0
 	google.golang.org/protobuf v1.36.11
 )
 

@@ -3,7 +3,7 @@ module github.com/cluster-gossip/cluster-gossip/bindings/go/prom
 go 1.24.0
 
 require (
-	github.com/cluster-gossip/cluster-gossip/bindings/go v0.4.0
+	github.com/cluster-gossip/cluster-gossip/bindings/go v0.5.0
 	github.com/prometheus/client_golang v1.23.2
 	github.com/prometheus/client_model v0.6.2
 	github.com/prometheus/common v0.67.5

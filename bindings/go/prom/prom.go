@@ -23,7 +23,7 @@ import (
 )
 
 // Gatherer returns the metrics of a node each time that they are gathered. A closed node has none.
-// Gather one node per process, because the series of two nodes would have equal names.
+// Each series has the label worker, which is the node's port.
 func Gatherer(node *clustergossip.Node) prometheus.Gatherer {
 	return prometheus.GathererFunc(func() ([]*dto.MetricFamily, error) {
 		text, err := node.MetricsText()

@@ -34,11 +34,12 @@ func TestGatherer(t *testing.T) {
 		return string(text)
 	}
 	text := scrape()
+	worker := `worker="` + strings.TrimPrefix(node.Address(), "127.0.0.1:") + `"`
 	for _, series := range []string{
 		"orders_total 0\n",
-		"cluster_gossip_members{status=\"alive\"} 1\n",
+		`cluster_gossip_members{status="alive",` + worker + "} 1\n",
 		"cluster_gossip_frames_total{direction=\"sent\",",
-		"cluster_gossip_rtt_seconds_bucket{le=\"+Inf\"} 0\n",
+		`cluster_gossip_rtt_seconds_bucket{` + worker + `,le="+Inf"} 0` + "\n",
 	} {
 		if !strings.Contains(text, series) {
 			t.Errorf("%q is missing in:\n%s", series, text)

@@ -3,7 +3,7 @@
 //
 // A [Provider] keeps the member list of a Proto.Actor cluster, without a server:
 //
-//	provider := protoactor.NewProvider(clustergossip.Options{Bind: ":4711", Seeds: seeds})
+//	provider := protoactor.NewProvider(clustergossip.Options{Seeds: seeds, Secret: secret})
 //	config := cluster.Configure("shop", provider, disthash.New(), remoteConfig)
 //
 // A [Gossiper] has the names of Proto.Actor's cluster.Gossiper, on a node:

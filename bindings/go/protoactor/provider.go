@@ -51,8 +51,7 @@ var _ cluster.ClusterProvider = (*Provider)(nil)
 // Bind and Seeds are addresses of nodes, not those of Proto.Actor's remote.
 //
 // The provider sets ID, Observer and RosterKey. Cluster defaults to the name of the Proto.Actor
-// cluster. With Defaults: 2, Weight defaults to 0, the member publishes its actor counts, and it
-// does not start at the address of a running member.
+// cluster. Weight defaults to 0, so that the node owns no keys.
 func NewProvider(options clustergossip.Options) *Provider {
 	p := &Provider{}
 	p.options.Store(&options)
@@ -77,7 +76,7 @@ func (p *Provider) Node() *clustergossip.Node {
 // StartMember joins the cluster. It waits until the other members admit this one, so that a
 // newcomer does not activate their actors. It fails like [clustergossip.Open], and with
 // [clustergossip.ErrExcluded] if it is not admitted within the setting roster_join_timeout.
-// At level 2, it fails with [clustergossip.ErrBadSetting] if a running member has its address.
+// It fails with [clustergossip.ErrBadSetting] if a running member has its address.
 func (p *Provider) StartMember(c *cluster.Cluster) error {
 	return p.start(c, false)
 }
@@ -131,7 +130,7 @@ func (p *Provider) start(c *cluster.Cluster, isClient bool) error {
 	if p.Node() != nil || p.stopped.Load() {
 		return errors.New("protoactor: a provider can be started only once")
 	}
-	if p.hasLevel2() && options.Weight == nil {
+	if options.Weight == nil {
 		// Nothing would serve the keys that this node owns.
 		options.Weight = new(int)
 	}
@@ -150,15 +149,10 @@ func (p *Provider) start(c *cluster.Cluster, isClient bool) error {
 	}
 	p.actors.Store(newActors(c, node))
 	go p.follow(list)
-	if p.hasLevel2() && !isClient {
+	if !isClient {
 		go p.publishCounts(c)
 	}
 	return nil
-}
-
-func (p *Provider) hasLevel2() bool {
-	options := p.options.Load()
-	return options != nil && options.Defaults >= 2
 }
 
 // publishCounts copies the actor counts to the node, for other processes to read, until it ends.
@@ -191,8 +185,7 @@ func (p *Provider) join(list *memberList, isClient bool) error {
 		if err != nil {
 			return fmt.Errorf("protoactor: cannot announce the member: %w", err)
 		}
-		list.addresses = &addressCheck{
-			node: node, cluster: list.cluster, announcement: seq, failsStart: p.hasLevel2()}
+		list.addresses = &addressCheck{node: node, cluster: list.cluster, announcement: seq}
 	}
 	return p.update(cmp.Or(p.startContext, context.Background()), list)
 }

@@ -19,8 +19,8 @@ type addressCheck struct {
 	cluster *cluster.Cluster
 	// The sequence number of this member's entry.
 	announcement uint64
-	// Whether a conflict in the next roster is an error.
-	failsStart bool
+	// A conflict is an error only in the first roster.
+	hasStarted bool
 	known      []string
 }
 
@@ -40,8 +40,8 @@ func (a *addressCheck) run(ctx context.Context, roster clustergossip.Roster) err
 	added := slices.DeleteFunc(slices.Clone(holders[own]), func(id string) bool {
 		return slices.Contains(a.known, id)
 	})
-	mustFail := a.failsStart
-	a.known, a.failsStart = holders[own], false
+	mustFail := !a.hasStarted
+	a.known, a.hasStarted = holders[own], true
 	if len(added) == 0 {
 		return nil
 	}

@@ -46,19 +46,24 @@ func startAt(t *testing.T, seed *system, address string,
 	return s, nil
 }
 
-func TestAddressConflictIsLoggedAtBothMembers(t *testing.T) {
+func TestAddressConflictAfterTheStartIsOnlyLogged(t *testing.T) {
 	first, _ := startAt(t, nil, sharedAddress, clustergossip.Options{})
-	second, err := startAt(t, first, sharedAddress, clustergossip.Options{})
+	node := first.provider.Node()
+	own, _, err := node.GetFrom(first.id(), memberKey)
+	if err == nil {
+		_, err = open(t, "rival", node.Address()).Set(memberKey, own.Value)
+	}
 	if err != nil {
 		t.Fatal(err)
 	}
-	until(t, "both log it", func() bool {
-		return first.log.has(conflict) && second.log.has(conflict)
-	})
+	until(t, "it is logged", func() bool { return first.log.has(conflict) })
+	if err := first.provider.Err(); err != nil {
+		t.Error(err)
+	}
 }
 
-func TestAddressConflictFailsTheStartAtLevel2(t *testing.T) {
-	options := clustergossip.Options{Defaults: 2}
+func TestAddressConflictFailsTheStart(t *testing.T) {
+	options := clustergossip.Options{}
 	first, _ := startAt(t, nil, sharedAddress, options)
 	second, err := startAt(t, first, sharedAddress, options)
 	if !errors.Is(err, clustergossip.ErrBadSetting) || !strings.Contains(err.Error(), conflict) {
@@ -67,12 +72,15 @@ func TestAddressConflictFailsTheStartAtLevel2(t *testing.T) {
 	if second.provider.Err() == nil || first.provider.Err() != nil {
 		t.Errorf("the reasons are %v and %v", first.provider.Err(), second.provider.Err())
 	}
+	if !second.log.has(conflict) {
+		t.Error("the conflict is not logged")
+	}
 }
 
 func TestRestartAtTheSameAddressIsNoConflict(t *testing.T) {
 	for _, rule := range []string{"majority", "local"} {
 		t.Run(rule, func(t *testing.T) {
-			options := clustergossip.Options{Defaults: 2, RosterRule: rule}
+			options := clustergossip.Options{RosterRule: rule}
 			first, _ := startAt(t, nil, "", options)
 			crashed, _ := startAt(t, first, sharedAddress, options)
 			first.lists(t, first.id(), crashed.id())
@@ -86,10 +94,10 @@ func TestRestartAtTheSameAddressIsNoConflict(t *testing.T) {
 	}
 }
 
-func TestProviderOwnsNoKeysAtLevel2UnlessItHasAWeight(t *testing.T) {
+func TestProviderOwnsNoKeysUnlessItHasAWeight(t *testing.T) {
 	three := 3
 	for expected, options := range map[string]clustergossip.Options{
-		"1": {}, "0": {Defaults: 2}, "3": {Defaults: 2, Weight: &three},
+		"0": {}, "3": {Weight: &three},
 	} {
 		s, _ := startAt(t, nil, "", options)
 		if weight, err := s.provider.Node().Setting("weight"); weight != expected {
@@ -98,8 +106,8 @@ func TestProviderOwnsNoKeysAtLevel2UnlessItHasAWeight(t *testing.T) {
 	}
 }
 
-func TestActorCountsReachOtherProcessesAtLevel2(t *testing.T) {
-	options := clustergossip.Options{Defaults: 2, HeartbeatInterval: 10 * time.Millisecond}
+func TestActorCountsReachOtherProcesses(t *testing.T) {
+	options := clustergossip.Options{HeartbeatInterval: 10 * time.Millisecond}
 	s := newSystemWith(t, nil, options, "user")
 	s.StartMember()
 	s.reaches(t, "user", s)

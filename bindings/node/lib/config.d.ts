@@ -16,6 +16,4 @@ export interface Sources {
 }
 export declare const snakeCase: (name: string) => string;
 export declare function asPairs(settings: object): [string, string][];
-/** Whether an open node has the defaults of `join`, however it was opened. */
-export declare const hasJoinDefaults: (node: number) => boolean;
 export declare function open(settings: Settings, sources: Sources, start?: (config: number) => number): number;

@@ -34,13 +34,12 @@ var __importStar = (this && this.__importStar) || (function () {
     };
 })();
 Object.defineProperty(exports, "__esModule", { value: true });
-exports.hasJoinDefaults = exports.snakeCase = void 0;
+exports.snakeCase = void 0;
 exports.asPairs = asPairs;
 exports.open = open;
 // Converts settings to the strings that the library parses.
 const convert_1 = require("./convert");
 const c = __importStar(require("./generated/calls"));
-const constants_1 = require("./generated/constants");
 const options_1 = require("./options");
 const SOURCE_OPTIONS = { text: true, file: true, load: true, env: true };
 const snakeCase = (name) => name.replace(/[A-Z]/g, "_$&").toLowerCase();
@@ -67,9 +66,6 @@ function asPairs(settings) {
     const given = Object.entries((0, convert_1.named)(settings)).filter(([, value]) => value != null);
     return given.map(([name, value]) => [(0, exports.snakeCase)(name), asText(name, value)]);
 }
-/** Whether an open node has the defaults of `join`, however it was opened. */
-const hasJoinDefaults = (node) => Number(c.gossip_setting_get(node, "defaults").toString()) >= constants_1.JOIN_DEFAULTS;
-exports.hasJoinDefaults = hasJoinDefaults;
 function open(settings, sources, start = c.gossip_open) {
     const { text, file, load, env } = (0, options_1.checkOptions)("the second argument of new Node", sources, SOURCE_OPTIONS);
     if (load)

@@ -2,8 +2,8 @@
 import type { Settings } from "./generated/settings";
 import { Node } from "./node";
 /**
- * Opens a node with `defaults` at level 2 and the `CLUSTER_GOSSIP_*` variables, and waits until it
- * is synced with the cluster `name`. Rejects with `TIMEOUT` and an explanation after 15 s.
+ * Opens a node with the `CLUSTER_GOSSIP_*` variables, and waits until it is synced with the cluster
+ * `name`. Rejects with `TIMEOUT` and an explanation after 15 s.
  *
  * Warnings go to the console until you call `logTo`. At SIGTERM, SIGINT or SIGHUP, the node
  * withdraws its endpoints and stops its jobs. It then leaves and ends the process, unless the

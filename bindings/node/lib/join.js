@@ -42,16 +42,16 @@ const log_1 = require("./log");
 const node_1 = require("./node");
 const signals_1 = require("./signals");
 /**
- * Opens a node with `defaults` at level 2 and the `CLUSTER_GOSSIP_*` variables, and waits until it
- * is synced with the cluster `name`. Rejects with `TIMEOUT` and an explanation after 15 s.
+ * Opens a node with the `CLUSTER_GOSSIP_*` variables, and waits until it is synced with the cluster
+ * `name`. Rejects with `TIMEOUT` and an explanation after 15 s.
  *
  * Warnings go to the console until you call `logTo`. At SIGTERM, SIGINT or SIGHUP, the node
  * withdraws its endpoints and stops its jobs. It then leaves and ends the process, unless the
  * program has its own listener for the signal, or waits for a registration's `withdrawn`.
  */
 async function join(name, settings = {}) {
-    const sources = { text: `defaults=${k.JOIN_DEFAULTS}`, env: true };
-    const node = new node_1.Node({ ...(0, convert_1.named)(settings), cluster: (0, convert_1.utf8)(name, "the cluster name") }, sources);
+    const cluster = (0, convert_1.utf8)(name, "the cluster name");
+    const node = new node_1.Node({ ...(0, convert_1.named)(settings), cluster }, { env: true });
     try {
         (0, log_1.printWarnings)(node.handle, node.changes({ kinds: ["log"] }));
         (0, signals_1.withdrawOnSignals)(node);

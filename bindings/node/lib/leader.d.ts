@@ -9,8 +9,7 @@ export interface LeaderOptions extends WaitOptions {
     watchdog?: number;
     /**
      * Keeps `runAsLeader` running when the work fails. The node logs the error, releases the lease,
-     * and campaigns again after a backoff of 1 s that doubles up to 30 s. The default is true
-     * after `join` or with `defaults: 2`.
+     * and campaigns again after a backoff of 1 s that doubles up to 30 s. The default is true.
      */
     retry?: boolean;
 }
@@ -33,6 +32,13 @@ export type Work<T = unknown> = (lead: Lead) => T | Promise<T>;
 type Mode = "repeat" | "once" | "wait" | "schedule";
 /** Ends a node's jobs without waiting for their work. */
 export declare function abandonJobs(node: number): void;
+/** Keeps a leaving node from waiting for the work that awaits this call, directly or not. */
+export declare function excuseAwaitingWork(node: number): Promise<void>;
+/**
+ * Stops a node's jobs, and waits for their work while `timeLeft` returns a positive number of
+ * milliseconds. The lease of work that is still running then runs out instead of being released.
+ */
+export declare function stopJobs(node: number, timeLeft: () => number): Promise<void>;
 /** Runs a job until it is over. A mode with a single term returns the work's result, if it ran. */
 export declare function campaign<T>(node: number, name: string, mode: Mode, options: LeaderOptions, work: Work<T>): Promise<{
     value: T;

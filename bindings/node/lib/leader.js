@@ -35,12 +35,14 @@ var __importStar = (this && this.__importStar) || (function () {
 })();
 Object.defineProperty(exports, "__esModule", { value: true });
 exports.abandonJobs = abandonJobs;
+exports.excuseAwaitingWork = excuseAwaitingWork;
+exports.stopJobs = stopJobs;
 exports.campaign = campaign;
 exports.runTerms = runTerms;
 // Runs work under a lease. The library decides when each term starts and ends.
 const node_events_1 = require("node:events");
+const callers_1 = require("./callers");
 const changes_1 = require("./changes");
-const config_1 = require("./config");
 const convert_1 = require("./convert");
 const errors_1 = require("./errors");
 const c = __importStar(require("./generated/calls"));
@@ -54,6 +56,8 @@ const LEADER_OPTIONS = {
     watchdog: true,
     retry: true,
 };
+/** The time between checks whether all remaining work awaits the node's departure. */
+const STOP_SLICE_MS = 50;
 /** The watches of all jobs, each with the handle of its node. */
 const jobs = new Map();
 /** Ends a node's jobs without waiting for their work. */
@@ -63,11 +67,46 @@ function abandonJobs(node) {
             c.gossip_watch_free(job);
     }
 }
+/** The work that is running, by the name under which it appears in async stack traces. */
+const running = new Map();
+const workOf = (node) => [...running].filter(([, work]) => work.node === node);
+async function runWork(node, job, work) {
+    const name = `leader_job_${job}`;
+    const named = { [name]: async () => await work() };
+    running.set(name, { node, awaitsLeave: false });
+    try {
+        return await named[name]();
+    }
+    finally {
+        running.delete(name);
+    }
+}
+/** Keeps a leaving node from waiting for the work that awaits this call, directly or not. */
+async function excuseAwaitingWork(node) {
+    if (!workOf(node).length)
+        return;
+    const callers = await (0, callers_1.awaitingCallers)();
+    for (const [name, work] of workOf(node)) {
+        work.awaitsLeave ||= callers.some((caller) => caller.startsWith(`${name} `));
+    }
+}
+/**
+ * Stops a node's jobs, and waits for their work while `timeLeft` returns a positive number of
+ * milliseconds. The lease of work that is still running then runs out instead of being released.
+ */
+async function stopJobs(node, timeLeft) {
+    while (!c.gossip_stop_jobs.poll(node, 0) && timeLeft() > 0) {
+        const works = workOf(node);
+        if (works.length && works.every(([, work]) => work.awaitsLeave))
+            return;
+        await c.gossip_stop_jobs.async(node, Math.min(timeLeft(), STOP_SLICE_MS));
+    }
+}
 /** Runs a job until it is over. A mode with a single term returns the work's result, if it ran. */
 async function campaign(node, name, mode, options, work) {
     const { timeout, signal } = (0, options_1.checkOptions)("a leader job", options, LEADER_OPTIONS);
     (0, convert_1.callable)(work, "the work");
-    const retry = options.retry ?? (mode === "repeat" && (0, config_1.hasJoinDefaults)(node));
+    const retry = options.retry ?? mode === "repeat";
     const job = startJob(node, name, mode, options);
     return await runTerms(node, job, mode, { timeout, signal, retry }, work);
 }
@@ -85,7 +124,7 @@ async function runTerms(node, job, mode, { timeout, signal, retry }, work) {
             const termEnd = new AbortController();
             const lead = createLead(node, job, term, termEnd);
             try {
-                const value = await work(lead);
+                const value = await runWork(node, job, () => work(lead));
                 if (mode === "once" || mode === "wait")
                     return { value };
             }
@@ -124,7 +163,7 @@ async function runTerms(node, job, mode, { timeout, signal, retry }, work) {
 function startJob(node, name, mode, options) {
     const { quorum = "auto", lease = 0, watchdog = 0, retry } = options;
     const votes = quorum === "auto" ? k.QUORUM_AUTO : quorum;
-    const flags = k.jobFlags({ once: mode === "once", retry, noRetry: retry != null && !retry });
+    const flags = k.jobFlags({ once: mode === "once", noRetry: retry != null && !retry });
     return c.gossip_watch_job(node, name, votes, lease, watchdog, flags);
 }
 /** Whether the work has stopped because it was asked to. */

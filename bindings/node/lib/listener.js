@@ -33,23 +33,17 @@ var __importStar = (this && this.__importStar) || (function () {
         return result;
     };
 })();
-var __importDefault = (this && this.__importDefault) || function (mod) {
-    return (mod && mod.__esModule) ? mod : { "default": mod };
-};
 Object.defineProperty(exports, "__esModule", { value: true });
 exports.Listener = void 0;
 exports.releaseAwaitingLoops = releaseAwaitingLoops;
 exports.releaseAllLoops = releaseAllLoops;
 // Subscriptions to messages. They report each message that they hand out, so that the library can
 // refuse the requests that are still in their batch, and a leaving node can wait for their loops.
-const node_timers_1 = __importDefault(require("node:timers"));
 const callers_1 = require("./callers");
 const changes_1 = require("./changes");
 const errors_1 = require("./errors");
 const c = __importStar(require("./generated/calls"));
 const constants_1 = require("./generated/constants");
-// Read now, because an application's tests may install fake timers later.
-const { setImmediate } = node_timers_1.default;
 /** By queue, the node of each running loop, and the function that contains the loop. */
 const loops = new Map();
 const abandoned = new FinalizationRegistry((queue) => loops.delete(queue));
@@ -92,9 +86,7 @@ exports.Listener = Listener;
 async function releaseAwaitingLoops(node) {
     if (![...loops.values()].some((loop) => loop.node === node))
         return;
-    // The callers appear in the stack trace once they have reached their `await`.
-    await new Promise((resolve) => setImmediate(resolve));
-    const callers = new Set((0, callers_1.callersOf)(callers_1.callersOf));
+    const callers = new Set(await (0, callers_1.awaitingCallers)());
     for (const [queue, loop] of loops) {
         if (loop.node === node && callers.has(loop.runner))
             setReader(queue, constants_1.READER_TRACKED);

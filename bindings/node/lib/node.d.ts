@@ -51,7 +51,7 @@ export declare class Node extends AttachedNode {
      *
      * The loops and handlers of listeners, and this node's open requests, get `leaveTimeout` to
      * finish, and can use the whole API meanwhile. A warning counts the messages that remain. The
-     * node does not wait for a loop or handler that awaits this call.
+     * node does not wait for a job, loop or handler that awaits this call.
      */
     leave(options?: WaitOptions): Promise<boolean>;
     /** Leaves as `leave` does and closes the node, even if it has failed. Safe to call repeatedly. */

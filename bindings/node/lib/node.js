@@ -62,15 +62,14 @@ if (process.platform === "win32") {
 function leaveAtExit(node) {
     function leave() {
         // No job can return any more, so the library would wait 25 s in vain.
-        if ((0, config_1.hasJoinDefaults)(node))
-            (0, leader_1.abandonJobs)(node);
+        (0, leader_1.abandonJobs)(node);
         c.gossip_leave_flush(node);
     }
     (0, errors_1.attempt)(leave, "TIMEOUT", "FAILED");
 }
-/** At level 2, the timeout of `leave` includes the wait for jobs, which could take 25 s. */
-function startCountdown(node, timeout) {
-    if (!(timeout < 2 ** 31) || !(0, config_1.hasJoinDefaults)(node))
+/** The timeout of `leave` includes the wait for jobs, which could take 25 s. */
+function startCountdown(timeout) {
+    if (!(timeout < 2 ** 31))
         return undefined;
     const end = performance.now() + (0, convert_1.millis)(timeout, "timeout");
     return () => Math.max(0, end - performance.now());
@@ -152,14 +151,15 @@ class Node extends cluster_1.AttachedNode {
      *
      * The loops and handlers of listeners, and this node's open requests, get `leaveTimeout` to
      * finish, and can use the whole API meanwhile. A warning counts the messages that remain. The
-     * node does not wait for a loop or handler that awaits this call.
+     * node does not wait for a job, loop or handler that awaits this call.
      */
     async leave(options) {
-        const timeLeft = startCountdown(this.handle, options?.timeout ?? Infinity);
+        const timeLeft = startCountdown(options?.timeout ?? Infinity);
         if ((0, services_1.registrationsOf)(this.handle).length)
             await (0, services_1.withdraw)(this.handle);
         if (!c.gossip_stop_jobs.poll(this.handle, 0)) {
-            await c.gossip_stop_jobs.async(this.handle, timeLeft?.() ?? -1);
+            await (0, leader_1.excuseAwaitingWork)(this.handle);
+            await (0, leader_1.stopJobs)(this.handle, timeLeft ?? (() => Infinity));
         }
         c.gossip_leave_nowait(this.handle);
         await (0, listener_1.releaseAwaitingLoops)(this.handle);
@@ -177,6 +177,7 @@ class Node extends cluster_1.AttachedNode {
     async close() {
         const kill = () => this.kill();
         this.closing ??= this.leave().then(kill, kill);
+        await (0, leader_1.excuseAwaitingWork)(this.handle);
         await (0, listener_1.releaseAwaitingLoops)(this.handle);
         await this.closing;
     }

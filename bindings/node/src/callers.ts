@@ -1,14 +1,26 @@
 // Finds out which functions are running or awaiting the current call.
 //
-// `await node.close()` in a listener's loop must not wait for that loop. AsyncLocalStorage would
-// detect this too, but it slows down every promise of the process. Async stack traces are free
-// until they are read. A runtime that lacks them reports fewer callers, so the node waits longer.
+// `await node.close()` in a listener's loop or a leader job must not wait for that loop or job.
+// AsyncLocalStorage would detect this too, but it slows down every promise of the process. Async
+// stack traces are free until they are read. A runtime that lacks them reports fewer callers, so the
+// node waits longer.
+import timers from "node:timers";
+
+// Read now, because an application's tests may install fake timers later.
+const { setImmediate } = timers;
 
 const FRAMES_MAX = 64;
 
 function identify(site: NodeJS.CallSite): string {
   const start = `${site.getEnclosingLineNumber?.()}:${site.getEnclosingColumnNumber?.()}`;
   return `${site.getFunctionName()} ${site.getFileName()}:${start}`;
+}
+
+/** Identifies the functions that await this call, directly or not. */
+export async function awaitingCallers(): Promise<string[]> {
+  // The callers appear in the stack trace once they have reached their `await`.
+  await new Promise((resolve) => setImmediate(resolve));
+  return callersOf(callersOf);
 }
 
 /** Identifies the functions that have called or await `callee`, innermost first. */

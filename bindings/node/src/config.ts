@@ -1,7 +1,6 @@
 // Converts settings to the strings that the library parses.
 import { cStrings, invalid, named, typeOf } from "./convert";
 import * as c from "./generated/calls";
-import { JOIN_DEFAULTS } from "./generated/constants";
 import type { Settings } from "./generated/settings";
 import { checkOptions } from "./options";
 
@@ -40,10 +39,6 @@ export function asPairs(settings: object): [string, string][] {
   const given = Object.entries(named(settings)).filter(([, value]) => value != null);
   return given.map(([name, value]) => [snakeCase(name), asText(name, value)]);
 }
-
-/** Whether an open node has the defaults of `join`, however it was opened. */
-export const hasJoinDefaults = (node: number): boolean =>
-  Number(c.gossip_setting_get(node, "defaults").toString()) >= JOIN_DEFAULTS;
 
 export function open(
   settings: Settings,

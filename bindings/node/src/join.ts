@@ -7,16 +7,16 @@ import { Node } from "./node";
 import { withdrawOnSignals } from "./signals";
 
 /**
- * Opens a node with `defaults` at level 2 and the `CLUSTER_GOSSIP_*` variables, and waits until it
- * is synced with the cluster `name`. Rejects with `TIMEOUT` and an explanation after 15 s.
+ * Opens a node with the `CLUSTER_GOSSIP_*` variables, and waits until it is synced with the cluster
+ * `name`. Rejects with `TIMEOUT` and an explanation after 15 s.
  *
  * Warnings go to the console until you call `logTo`. At SIGTERM, SIGINT or SIGHUP, the node
  * withdraws its endpoints and stops its jobs. It then leaves and ends the process, unless the
  * program has its own listener for the signal, or waits for a registration's `withdrawn`.
  */
 export async function join(name: string, settings: Settings = {}): Promise<Node> {
-  const sources = { text: `defaults=${k.JOIN_DEFAULTS}`, env: true };
-  const node = new Node({ ...named(settings), cluster: utf8(name, "the cluster name") }, sources);
+  const cluster = utf8(name, "the cluster name");
+  const node = new Node({ ...named(settings), cluster }, { env: true });
   try {
     printWarnings(node.handle, node.changes({ kinds: ["log"] }));
     withdrawOnSignals(node);

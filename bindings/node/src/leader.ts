@@ -1,7 +1,7 @@
 // Runs work under a lease. The library decides when each term starts and ends.
 import { addAbortListener } from "node:events";
+import { awaitingCallers } from "./callers";
 import { warn } from "./changes";
-import { hasJoinDefaults } from "./config";
 import { callable, errorText } from "./convert";
 import { attempt } from "./errors";
 import * as c from "./generated/calls";
@@ -18,8 +18,7 @@ export interface LeaderOptions extends WaitOptions {
   watchdog?: number;
   /**
    * Keeps `runAsLeader` running when the work fails. The node logs the error, releases the lease,
-   * and campaigns again after a backoff of 1 s that doubles up to 30 s. The default is true
-   * after `join` or with `defaults: 2`.
+   * and campaigns again after a backoff of 1 s that doubles up to 30 s. The default is true.
    */
   retry?: boolean;
 }
@@ -52,6 +51,9 @@ export type Work<T = unknown> = (lead: Lead) => T | Promise<T>;
  */
 type Mode = "repeat" | "once" | "wait" | "schedule";
 
+/** The time between checks whether all remaining work awaits the node's departure. */
+const STOP_SLICE_MS = 50;
+
 /** The watches of all jobs, each with the handle of its node. */
 const jobs = new Map<number, number>();
 
@@ -59,6 +61,43 @@ const jobs = new Map<number, number>();
 export function abandonJobs(node: number): void {
   for (const [job, owner] of jobs) {
     if (owner === node && jobs.delete(job)) c.gossip_watch_free(job);
+  }
+}
+
+/** The work that is running, by the name under which it appears in async stack traces. */
+const running = new Map<string, { node: number; awaitsLeave: boolean }>();
+
+const workOf = (node: number) => [...running].filter(([, work]) => work.node === node);
+
+async function runWork<T>(node: number, job: number, work: () => T | Promise<T>): Promise<T> {
+  const name = `leader_job_${job}`;
+  const named = { [name]: async () => await work() };
+  running.set(name, { node, awaitsLeave: false });
+  try {
+    return await named[name]!();
+  } finally {
+    running.delete(name);
+  }
+}
+
+/** Keeps a leaving node from waiting for the work that awaits this call, directly or not. */
+export async function excuseAwaitingWork(node: number): Promise<void> {
+  if (!workOf(node).length) return;
+  const callers = await awaitingCallers();
+  for (const [name, work] of workOf(node)) {
+    work.awaitsLeave ||= callers.some((caller) => caller.startsWith(`${name} `));
+  }
+}
+
+/**
+ * Stops a node's jobs, and waits for their work while `timeLeft` returns a positive number of
+ * milliseconds. The lease of work that is still running then runs out instead of being released.
+ */
+export async function stopJobs(node: number, timeLeft: () => number): Promise<void> {
+  while (!c.gossip_stop_jobs.poll(node, 0) && timeLeft() > 0) {
+    const works = workOf(node);
+    if (works.length && works.every(([, work]) => work.awaitsLeave)) return;
+    await c.gossip_stop_jobs.async(node, Math.min(timeLeft(), STOP_SLICE_MS));
   }
 }
 
@@ -72,7 +111,7 @@ export async function campaign<T>(
 ): Promise<{ value: T } | undefined> {
   const { timeout, signal } = checkOptions("a leader job", options, LEADER_OPTIONS);
   callable(work, "the work");
-  const retry = options.retry ?? (mode === "repeat" && hasJoinDefaults(node));
+  const retry = options.retry ?? mode === "repeat";
   const job = startJob(node, name, mode, options);
   return await runTerms(node, job, mode, { timeout, signal, retry }, work);
 }
@@ -97,7 +136,7 @@ export async function runTerms<T>(
       const termEnd = new AbortController();
       const lead = createLead(node, job, term, termEnd);
       try {
-        const value = await work(lead);
+        const value = await runWork(node, job, () => work(lead));
         if (mode === "once" || mode === "wait") return { value };
       } catch (error) {
         if (mode === "wait") throw error;
@@ -127,7 +166,7 @@ export async function runTerms<T>(
 function startJob(node: number, name: string, mode: Mode, options: LeaderOptions): number {
   const { quorum = "auto", lease = 0, watchdog = 0, retry } = options;
   const votes = quorum === "auto" ? k.QUORUM_AUTO : quorum;
-  const flags = k.jobFlags({ once: mode === "once", retry, noRetry: retry != null && !retry });
+  const flags = k.jobFlags({ once: mode === "once", noRetry: retry != null && !retry });
   return c.gossip_watch_job(node, name, votes, lease, watchdog, flags);
 }
 

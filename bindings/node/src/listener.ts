@@ -1,15 +1,11 @@
 // Subscriptions to messages. They report each message that they hand out, so that the library can
 // refuse the requests that are still in their batch, and a leaving node can wait for their loops.
-import timers from "node:timers";
-import { callersOf } from "./callers";
+import { awaitingCallers, callersOf } from "./callers";
 import { type Abortable, Changes } from "./changes";
 import { attempt, tolerate } from "./errors";
 import * as c from "./generated/calls";
 import { READER_SERVING, READER_TRACKED } from "./generated/constants";
 import type { Change } from "./generated/records";
-
-// Read now, because an application's tests may install fake timers later.
-const { setImmediate } = timers;
 
 /** By queue, the node of each running loop, and the function that contains the loop. */
 const loops = new Map<number, { node: number; runner?: string }>();
@@ -58,9 +54,7 @@ export class Listener extends Changes {
 /** Keeps a leaving node from waiting for the loops that await this call, directly or not. */
 export async function releaseAwaitingLoops(node: number): Promise<void> {
   if (![...loops.values()].some((loop) => loop.node === node)) return;
-  // The callers appear in the stack trace once they have reached their `await`.
-  await new Promise((resolve) => setImmediate(resolve));
-  const callers = new Set<string | undefined>(callersOf(callersOf));
+  const callers = new Set<string | undefined>(await awaitingCallers());
   for (const [queue, loop] of loops) {
     if (loop.node === node && callers.has(loop.runner)) setReader(queue, READER_TRACKED);
   }

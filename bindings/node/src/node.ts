@@ -1,12 +1,19 @@
 import { isMainThread } from "node:worker_threads";
 import { AttachedNode } from "./cluster";
-import { asPairs, hasJoinDefaults, open, snakeCase, type Sources } from "./config";
+import { asPairs, open, snakeCase, type Sources } from "./config";
 import { cStrings, millis, named } from "./convert";
 import { attempt, GossipError, tolerate } from "./errors";
 import * as c from "./generated/calls";
 import * as k from "./generated/constants";
 import type { LiveSettings, Settings } from "./generated/settings";
-import { abandonJobs, campaign, type LeaderOptions, type Work } from "./leader";
+import {
+  abandonJobs,
+  campaign,
+  excuseAwaitingWork,
+  type LeaderOptions,
+  stopJobs,
+  type Work,
+} from "./leader";
 import { releaseAllLoops, releaseAwaitingLoops } from "./listener";
 import { stopPrinting } from "./log";
 import { type Run, ScheduledJob, type ScheduleOptions } from "./schedules";
@@ -27,15 +34,15 @@ if (process.platform === "win32") {
 export function leaveAtExit(node: number): void {
   function leave(): void {
     // No job can return any more, so the library would wait 25 s in vain.
-    if (hasJoinDefaults(node)) abandonJobs(node);
+    abandonJobs(node);
     c.gossip_leave_flush(node);
   }
   attempt(leave, "TIMEOUT", "FAILED");
 }
 
-/** At level 2, the timeout of `leave` includes the wait for jobs, which could take 25 s. */
-function startCountdown(node: number, timeout: number): (() => number) | undefined {
-  if (!(timeout < 2 ** 31) || !hasJoinDefaults(node)) return undefined;
+/** The timeout of `leave` includes the wait for jobs, which could take 25 s. */
+function startCountdown(timeout: number): (() => number) | undefined {
+  if (!(timeout < 2 ** 31)) return undefined;
   const end = performance.now() + millis(timeout, "timeout");
   return () => Math.max(0, end - performance.now());
 }
@@ -130,13 +137,14 @@ export class Node extends AttachedNode {
    *
    * The loops and handlers of listeners, and this node's open requests, get `leaveTimeout` to
    * finish, and can use the whole API meanwhile. A warning counts the messages that remain. The
-   * node does not wait for a loop or handler that awaits this call.
+   * node does not wait for a job, loop or handler that awaits this call.
    */
   async leave(options?: WaitOptions): Promise<boolean> {
-    const timeLeft = startCountdown(this.handle, options?.timeout ?? Infinity);
+    const timeLeft = startCountdown(options?.timeout ?? Infinity);
     if (registrationsOf(this.handle).length) await withdraw(this.handle);
     if (!c.gossip_stop_jobs.poll(this.handle, 0)) {
-      await c.gossip_stop_jobs.async(this.handle, timeLeft?.() ?? -1);
+      await excuseAwaitingWork(this.handle);
+      await stopJobs(this.handle, timeLeft ?? (() => Infinity));
     }
     c.gossip_leave_nowait(this.handle);
     await releaseAwaitingLoops(this.handle);
@@ -155,6 +163,7 @@ export class Node extends AttachedNode {
   async close(): Promise<void> {
     const kill = () => this.kill();
     this.closing ??= this.leave().then(kill, kill);
+    await excuseAwaitingWork(this.handle);
     await releaseAwaitingLoops(this.handle);
     await this.closing;
   }

@@ -34,13 +34,13 @@ async function run(t, code) {
   return [signal ?? status, output];
 }
 
-test("join returns a synced node at level 2, and removes its listeners at the end", async (t) => {
+test("join returns a synced node, and removes its listeners at the end", async (t) => {
   const count = () => ["SIGTERM", "exit"].map((event) => process.listenerCount(event));
   const before = count();
   const node = await join("shop", { bind });
   t.after(() => node.kill());
   assert.ok(node.isSynced);
-  assert.deepEqual([node.setting("cluster"), node.setting("defaults")], ["shop", "2"]);
+  assert.equal(node.setting("cluster"), "shop");
   await node.close();
   assert.deepEqual(count(), before);
   await assert.rejects(join(undefined, { bind }), INVALID);

@@ -24,11 +24,68 @@ for (const ending of ["abort", "close"]) {
   });
 }
 
+// A shutdown that waits for work in vain takes 25 s.
+const PROMPT_MS = 15_000;
+
+for (const ending of ["leave", "close"]) {
+  test(`${ending} waits for the work of leading`, async (t) => {
+    const [a, b] = (await start(t, 2)).nodes;
+    const steps = [];
+    const first = a.leading("job", NO_VOTE, async (lead) => {
+      await untilAborted(lead).catch(() => sleep(300));
+      steps.push("stopped");
+    });
+    await waitUntil(() => b.leader("job"));
+    const second = b.leading("job", NO_VOTE, () => steps.push("successor"));
+    await a[ending]();
+    assert.equal(steps[0], "stopped");
+    await Promise.all([first, second]);
+    assert.deepEqual(steps, ["stopped", "successor"]);
+  });
+
+  const works = {
+    returns: (node) => node[ending](),
+    awaits: async (node) => {
+      await sleep(1);
+      await node[ending]();
+    },
+  };
+  for (const [verb, work] of Object.entries(works)) {
+    test(`work that ${verb} ${ending} waits only for other work`, async (t) => {
+      const [node] = (await start(t)).nodes;
+      const states = [];
+      const other = node.runAsLeader("other", NO_VOTE, async (lead) => {
+        states.push(node.state);
+        await untilAborted(lead).catch(() => sleep(300));
+        states.push(node.state);
+      });
+      await waitUntil(() => states.length);
+      const began = performance.now();
+      await node.leading("job", NO_VOTE, () => work(node));
+      assert(performance.now() - began < PROMPT_MS);
+      assert.deepEqual(states, ["alone", "alone"]);
+      await other;
+    });
+  }
+
+  test(`work that only starts ${ending} is awaited`, async (t) => {
+    const [node] = (await start(t)).nodes;
+    let ended;
+    const state = await node.leading("job", NO_VOTE, async () => {
+      ended = node[ending]();
+      await sleep(300);
+      return node.state;
+    });
+    assert.equal(state, "alone");
+    await ended;
+  });
+}
+
 test("a job campaigns again after its work returns, and ends when the work fails", async (t) => {
   const [node] = (await start(t)).nodes;
   const leads = [];
   const work = (lead) => assert(leads.push(lead) < 2, "on purpose");
-  await assert.rejects(node.runAsLeader("job", NO_VOTE, work), /on purpose/);
+  await assert.rejects(node.runAsLeader("job", { ...NO_VOTE, retry: false }, work), /on purpose/);
   assert(leads.every((lead) => lead.signal.aborted && lead.remaining() === 0));
   assert.equal(await node.runIfElected("job", NO_VOTE, () => {}), true);
 });

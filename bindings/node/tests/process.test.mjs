@@ -27,6 +27,15 @@ async function terminateBusyWorker(node, key) {
   await thread.terminate();
 }
 
+test("an exit during leading does not wait for the work", async () => {
+  const began = performance.now();
+  await run(
+    `new Node({ bind: "127.0.0.1:0" }).leading("job", { quorum: 0 }, () => process.exit())`,
+  );
+  // A wait for the work would take 25 s.
+  assert(performance.now() - began < 15_000);
+});
+
 test("a worker thread uses an attached node until it is terminated", async (t) => {
   const [node] = (await start(t)).nodes;
   await terminateBusyWorker(node, "k");

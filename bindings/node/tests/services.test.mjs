@@ -114,8 +114,8 @@ slowTest("the timeout of a schedule aborts the run", async (t) => {
   await waitUntil(() => aborts > 0);
 });
 
-test("level 2 retries a leader job, unless retry is false", async (t) => {
-  const [node] = (await start(t, 1, { defaults: 2 })).nodes;
+test("a leader job is retried, unless retry is false", async (t) => {
+  const [node] = (await start(t)).nodes;
   const [logged, options] = [warnings(t), { quorum: 0, lease: 500 }];
   const fail = () => assert.fail("no database");
   await assert.rejects(node.runAsLeader("a", { ...options, retry: false }, fail), /no database/);
@@ -126,22 +126,22 @@ test("level 2 retries a leader job, unless retry is false", async (t) => {
   await job;
 });
 
-test("only level 2 reads text as a boolean or a number", async (t) => {
-  for (const [defaults, expected] of [
-    [1, [true, 1, "false", 1]],
-    [2, [false, 42, "false", 1]],
-  ]) {
-    const [node] = (await start(t, 1, { defaults })).nodes;
-    node.share("flag", "false");
-    node.share("limit", "42");
-    const read = (key, fallback) => node.sharedValue(key, fallback);
-    const values = [read("flag", true), read("limit", 1), read("flag", ""), read("flag", 1)];
-    assert.deepEqual(values, expected);
-  }
+test("a shared text is read as the boolean or number that it spells", async (t) => {
+  const [node] = (await start(t)).nodes;
+  node.share("flag", "false");
+  node.share("limit", "42");
+  const read = (key, fallback) => node.sharedValue(key, fallback);
+  const values = [read("flag", true), read("limit", 1), read("flag", ""), read("flag", 1)];
+  assert.deepEqual(values, [false, 42, "false", 1]);
 });
 
-test("at level 2, the timeout of leave also ends the wait for jobs and handlers", async (t) => {
-  const [node, peer] = (await start(t, 2, { defaults: 2, leaveTimeout: "50s" })).nodes;
+test("the defaults setting accepts only 2", async (t) => {
+  const cluster = await start(t, 1, { defaults: 2 });
+  assert.throws(() => cluster.add({ defaults: 1 }), { code: "BAD_SETTING" });
+});
+
+test("the timeout of leave also ends the wait for jobs and handlers", async (t) => {
+  const [node, peer] = (await start(t, 2, { leaveTimeout: "50s" })).nodes;
   let started = 0;
   const hang = () => new Promise(() => started++);
   node.listen("topic").on(hang);

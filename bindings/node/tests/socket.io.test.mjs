@@ -90,8 +90,8 @@ test("waitSent warns only about an unknown option", async (t) => {
   assert.match(warnings.join(), /"timeoutMs" for waitSent\. Did you mean "timeout"/);
 });
 
-slowTest("an ordered server handles received events before its own broadcast", async (t) => {
-  const [a, b] = await servers(t, 2, { ordered: true });
+slowTest("a server handles received events before its own broadcast", async (t) => {
+  const [a, b] = await servers(t, 2);
   b.io.on("fail", () => {
     b.io.local.emit("news", "handler");
     throw new Error("the handler has failed");

@@ -150,12 +150,8 @@ def test_computed_consensus_refuses_to_wait_in_a_callback(node: Node) -> None:
 
 
 def test_changes_of_a_consensus_come_only_from_it(node: Node) -> None:
-    with node.changes(kinds=cg.Kind.CONSENSUS | cg.Kind.ENTRY_CHANGED, key="end") as changes:
-        with node.consensus("key") as agreed:
-            node.set("key", 1)
-            agreed.wait()
-        node.set("end", 1)
-        assert next(iter(changes)).kind == cg.Kind.ENTRY_CHANGED
+    with pytest.raises(cg.InvalidArgumentError, match="own watch"):
+        node.changes(kinds=cg.Kind.CONSENSUS | cg.Kind.ENTRY_CHANGED)
 
 
 def test_collected_consensus_ends_its_computing(node: Node) -> None:

@@ -251,10 +251,11 @@ def test_callback_may_call_everything(pair: List[Node]) -> None:
     writer, reader = pair
     done = threading.Event()
     notes: List[Any] = []
+    before = reader.set("answer", 0)
 
     def seen(change: Change) -> None:
         try:
-            notes.append(reader.set("answer", change.value))  # type: ignore[arg-type]
+            notes.append(reader.set("answer", change.value) - before)  # type: ignore[arg-type]
             notes.append(reader.get("question")[writer.id].value)
             notes.append(len(reader.members()))
             reader.wait_for_members(2, timeout=PATIENCE)

@@ -1,4 +1,4 @@
-"""join, and what level 2 changes in this binding."""
+"""join, and the defaults that a service relies on."""
 
 import asyncio
 import enum
@@ -25,7 +25,7 @@ def join(node, monkeypatch):
 def test_join_reads_the_environment_and_returns_a_synced_node(node, join):
     node.share("checkout", False)
     with join() as joined:
-        assert (type(joined), joined.setting("defaults")) == (Node, "2")
+        assert type(joined) is Node
         assert joined.shared_value("checkout", True) is False
     assert "join" not in cluster_gossip.__all__
 
@@ -61,22 +61,26 @@ def test_join_that_fails_says_why_and_blocks_no_event_loop(join, monkeypatch):
     asyncio.run(main())
 
 
-def test_text_converts_to_the_type_of_the_default_only_at_level_2(open_node):
+def test_text_converts_to_the_type_of_the_default(node):
     class Mode(enum.IntEnum):
         SLOW = 1
         FAST = 2
 
-    for level, expected in [(1, [True, Mode.SLOW, 1.0]), (2, [False, Mode.FAST, 2.0])]:
-        node = open_node(defaults=level)
-        node.share("on", "false")
-        node.share("number", "2")
-        reads = [("on", True), ("number", Mode.SLOW), ("number", 1.0)]
-        assert [node.shared_value(*read) for read in reads] == expected
-        assert node.shared_value("number", True) is True
+    node.share("on", "false")
+    node.share("number", "2")
+    reads = [("on", True), ("number", Mode.SLOW), ("number", 1.0)]
+    assert [node.shared_value(*read) for read in reads] == [False, Mode.FAST, 2.0]
+    assert node.shared_value("number", True) is True
 
 
-def test_job_is_retried_at_level_2_unless_that_is_turned_off(open_node, caplog):
-    node = open_node(defaults=2)
+def test_defaults_setting_accepts_only_2(open_node, join):
+    open_node(defaults=2)
+    join(defaults=2).close()
+    with pytest.raises(errors.BadSettingError, match="defaults"):
+        open_node(defaults=1)
+
+
+def test_job_is_retried_unless_that_is_turned_off(node, caplog):
     node.log_to()
     job = node.leader_job("retried", quorum=0)
 
@@ -94,7 +98,7 @@ def test_job_is_retried_at_level_2_unless_that_is_turned_off(open_node, caplog):
 def test_leave_that_times_out_announces_the_departure_before_a_hard_exit(node):
     code = """
     node = Node(id="child", cluster=sys.argv[1], bind="127.0.0.1:0", seeds=sys.argv[2],
-                defaults=2, leave_timeout=60, log_level="off")
+                leave_timeout=60, log_level="off")
     node.wait_synced()
     entered = threading.Event()
     node.on_message("work", lambda _: (entered.set(), time.sleep(60)))

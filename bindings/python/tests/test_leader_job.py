@@ -8,7 +8,7 @@ import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
-from typing import Any
+from typing import Any, Callable
 
 import cluster_gossip as cg
 import pytest
@@ -38,7 +38,7 @@ def test_job_campaigns_again_until_it_fails_as_the_leader(node: Node) -> None:
             raise ZeroDivisionError
 
     with pytest.raises(ZeroDivisionError):
-        node.run_as_leader("job", work, **STEADY)
+        node.run_as_leader("job", work, retry=False, **STEADY)
     assert terms == sorted(set(terms))
     assert node.leader("job") is None
 
@@ -48,7 +48,7 @@ def test_failure_of_a_background_task_is_printed_without_a_log(node: Node, capfd
         raise ConnectionError("database is down")
 
     with pytest.raises(ConnectionError):
-        asyncio.run(node.run_as_leader_async("job", work, **STEADY))
+        asyncio.run(node.run_as_leader_async("job", work, retry=False, **STEADY))
     assert "database is down" in capfd.readouterr().err
     assert node.metrics()["jobs_ended"] == 1
 
@@ -79,7 +79,7 @@ def test_retry_survives_a_stray_cancellation_but_obeys_its_own(node: Node, caplo
 def test_hung_work_loses_its_term_is_logged_and_may_fail(node: Node) -> None:
     warnings: list[str] = []
     node.on_change(lambda change: warnings.append(change.text), kinds=cg.Kind.WARNING)
-    job, terms = node.leader_job("job", quorum=0, lease=2, watchdog=0.05), []
+    job, terms = node.leader_job("job", quorum=0, lease=2, watchdog=0.05, retry=False), []
 
     def work(lead: Lead) -> None:
         terms.append(lead.term)
@@ -204,7 +204,7 @@ def test_swallowed_cancellation_is_repeated(node: Node) -> None:
 SHUTDOWN = """
 import sys, threading, time
 import cluster_gossip as cg
-node = cg.Node(cluster=sys.argv[1], seeds=sys.argv[2], bind="127.0.0.1:0")
+node = cg.Node(cluster=sys.argv[1], seeds=sys.argv[2], bind="127.0.0.1:0", leave_timeout=0.5)
 leads = []
 def work():
     with node.leading("job", quorum=2, lease=2) as lead:
@@ -235,6 +235,143 @@ def test_lease_runs_out_at_a_shutdown_during_the_work(pair: list[Node], how: str
     starts.clear()
     promised = float(ending(host, "\n")[1])
     assert until("a successor leads", lambda: starts)[0] >= promised
+
+
+def in_block(node: Node, work: Callable[[Lead], object]) -> None:
+    with node.leading("job", timeout=PATIENCE, **STEADY) as lead:
+        work(lead)
+
+
+def as_job(node: Node, work: Callable[[Lead], object]) -> None:
+    assert node.run_if_elected("job", work, timeout=PATIENCE, **STEADY)
+
+
+def in_async_block(node: Node, work: Callable[[Lead], object]) -> None:
+    async def main() -> None:
+        async with node.leading("job", timeout=PATIENCE, **STEADY) as lead:
+            work(lead)
+
+    with pytest.raises(LeaseLostError):
+        asyncio.run(main())
+
+
+def as_async_job(node: Node, work: Callable[[Lead], object]) -> None:
+    async def call(lead: Lead) -> None:
+        work(lead)
+
+    asyncio.run(node.run_if_elected_async("job", call, timeout=PATIENCE, **STEADY))
+
+
+# A shutdown that waits for work in vain takes 25 s.
+PROMPT_SECONDS = 15
+each_form = pytest.mark.parametrize("run", [in_block, as_job, in_async_block, as_async_job])
+each_end = pytest.mark.parametrize("end", [Node.leave, Node.close])
+
+
+@each_form
+@each_end
+def test_shutdown_on_another_thread_waits_for_the_work(
+    pair: list[Node], run: Any, end: Any
+) -> None:
+    first, second = pair
+    steps: list[object] = []
+    others = []
+
+    def work(lead: Lead) -> None:
+        until("the other knows it", lambda: second.is_synced and second.leader("job"))
+        others.append(pool.submit(in_block, second, lambda _: steps.append("successor")))
+        others.append(shutdown := pool.submit(end, first))
+        assert lead.wait_end(PATIENCE)
+        time.sleep(0.3)
+        steps.append(shutdown.done())
+
+    with ThreadPoolExecutor() as pool:
+        run(first, work)
+        for other in others:
+            other.result(PROMPT_SECONDS)
+    assert steps == [False, "successor"]
+
+
+@each_form
+@each_end
+def test_shutdown_inside_the_work_waits_only_for_other_work(node: Node, run: Any, end: Any) -> None:
+    steps = []
+
+    def other_work(lead: Lead) -> None:
+        steps.append("started")
+        lead.wait_end(PATIENCE)
+        time.sleep(0.3)
+        steps.append(node.state)
+
+    def work(lead: Lead) -> None:
+        state, start = node.state, time.monotonic()
+        end(node)
+        assert time.monotonic() - start < PROMPT_SECONDS
+        assert (steps, lead.is_held) == (["started", state], False)
+
+    with ThreadPoolExecutor() as pool:
+        other = pool.submit(node.run_as_leader, "other", other_work, **STEADY)
+        until("the other job runs", lambda: steps)
+        run(node, work)
+        other.result()
+
+
+def test_blocking_block_can_await_its_shutdown(node: Node) -> None:
+    async def main() -> None:
+        with node.leading("job", timeout=PATIENCE, **STEADY):
+            await asyncio.wait_for(node.aclose(), PROMPT_SECONDS)
+
+    asyncio.run(main())
+
+
+def test_lease_runs_out_after_a_shutdown_inside_the_block(open_node: Open) -> None:
+    first = open_node()
+    others = [open_node(first), open_node(first)]
+    options: dict[str, Any] = {"quorum": 2, "lease": 2}
+    starts: list[float] = []
+
+    def campaign(node: Node) -> None:
+        node.run_as_leader("job", lambda _: starts.append(time.monotonic()), **options)
+
+    for node in others:
+        threading.Thread(target=campaign, args=[node], daemon=True).start()
+    with first.leading("job", timeout=PATIENCE, **options) as lead:
+        starts.clear()
+        promised = time.monotonic() + lead.left
+        first.leave()
+        assert until("a successor leads", lambda: starts)[0] >= promised
+
+
+EXITS = {
+    "block on another thread": """
+    entered = threading.Event()
+    def work():
+        with node.leading("job") as lead:
+            entered.set()
+            lead.wait_end()
+            time.sleep(0.3)
+            print("stopped")
+    threading.Thread(target=work, daemon=True).start()
+    entered.wait()
+    """,
+    "block of the main thread": """
+    lead = node.leading("job").__enter__()
+    print("stopped")
+    """,
+    "block of a stopped event loop": """
+    import asyncio
+    lead = asyncio.new_event_loop().run_until_complete(node.leading("job").__aenter__())
+    print("stopped")
+    """,
+}
+
+
+@pytest.mark.parametrize("name", EXITS)
+def test_exit_waits_only_for_a_block_that_can_end(name: str) -> None:
+    start = time.monotonic()
+    host = program('\n    node = Node(bind="127.0.0.1:0")' + EXITS[name])
+    assert ending(host) == (0, "stopped\n", "")
+    assert time.monotonic() - start < PROMPT_SECONDS
 
 
 def test_mistakes_are_named(node: Node) -> None:

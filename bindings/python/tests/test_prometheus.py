@@ -25,5 +25,6 @@ def test_registry_has_the_series_of_an_open_node() -> None:
     with Node(bind="127.0.0.1:0") as node:
         registry.register(NodeCollector(node))
         assert series(generate_latest(registry).decode()) == series(node.metrics_text())
-        assert registry.get_sample_value("cluster_gossip_members", {"status": "alive"}) == 1
+        labels = {"status": "alive", "worker": node.address.rpartition(":")[2]}
+        assert registry.get_sample_value("cluster_gossip_members", labels) == 1
     assert generate_latest(registry) == b""

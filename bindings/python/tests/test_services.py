@@ -133,7 +133,7 @@ def test_each_kind_of_function_runs_and_survives_its_exceptions(node):
 
 @pytest.mark.slow
 def test_async_runs_leave_no_thread_behind_and_close_waits_for_the_last(open_node):
-    node, finished = open_node(defaults=2), []
+    node, finished = open_node(), []
 
     async def main():
         third_has_started = asyncio.Event()
@@ -151,3 +151,15 @@ def test_async_runs_leave_no_thread_behind_and_close_waits_for_the_last(open_nod
 
     asyncio.run(main())
     assert len(set(finished)) == 3
+
+
+def test_cancelled_check_leaves_no_unread_exception(caplog):
+    async def cancel_a_check():
+        check = asyncio.ensure_future(_services._with_timeout(asyncio.Event().wait()))
+        await asyncio.sleep(0)
+        check.cancel()
+        await asyncio.wait([check])
+
+    asyncio.run(cancel_a_check())
+    gc.collect()
+    assert "never retrieved" not in caplog.text

@@ -105,11 +105,11 @@ def test_type_urls_and_encodings_are_protobufs(node: Node) -> None:
     "key", ["k", "Schlüssel 🔑", "zero\0inside", "\0", "k" * 255, "new\nline=,"]
 )
 def test_key(node: Node, key: str) -> None:
-    node.set(key, 1)
+    first = node.set(key, 1)
     node.set(key.encode(), 2)
     assert node.get(key.encode())[node.id].value == 2
     entry = node.get_own(key)
-    assert entry is not None and (entry.key, entry.value, entry.seq) == (key, 2, 2)
+    assert entry is not None and (entry.key, entry.value, entry.seq) == (key, 2, first + 1)
     assert [found.key for found in node.entries("")] == [key]
     node.delete(key)
     assert node.get_own(key) is None and node.get(key) == {}
@@ -117,16 +117,16 @@ def test_key(node: Node, key: str) -> None:
 
 def test_entry_tells_where_it_is_from(open_node: Open) -> None:
     node = open_node(id="writer")
-    assert node.set("key", "a") == 1
-    assert node.set("other", "b") == 2
-    assert node.set("key", "c") == 3
+    first = node.set("key", "a")
+    assert node.set("other", "b") == first + 1
+    assert node.set("key", "c") == first + 2
     entry = node.get_own("key")
     assert entry is not None
     assert (entry.member, entry.key, entry.value, entry.seq, entry.member_status) == (
         "writer",
         "key",
         "c",
-        3,
+        first + 2,
         MemberStatus.ALIVE,
     )
     assert entry.generation == node.me.generation > 0

@@ -202,8 +202,9 @@ pub enum Command {
     Retire(retire::Lost),
     /// Run a standalone member, as a seed node or as a sidecar for an application.
     ///
-    /// The agent listens on port 4711 unless you set `bind`, and does not require --address. It
-    /// logs events, reloads its settings on SIGHUP, and leaves the cluster on SIGTERM or SIGINT.
+    /// The agent listens on the first free port from 4711, and does not require --address. Other
+    /// hosts can reach it only if it has a secret, or `seal` is set. It logs events, reloads its
+    /// settings on SIGHUP, and leaves the cluster on SIGTERM or SIGINT.
     Agent(Agent),
     /// List node settings and their defaults, or validate your own with --effective.
     Settings(settings::Show),

@@ -3,14 +3,13 @@
 use std::net::{IpAddr, SocketAddr};
 
 use clap::Args;
-use cluster_gossip::{Holders, MemberStatus, Node};
+use cluster_gossip::{Holders, MemberStatus};
 use serde_json::json;
 
 use crate::failure::Outcome;
 use crate::options::Options;
+use crate::output::Output;
 use crate::output::directory::Directory;
-use crate::output::versions::{Versions, await_newcomers};
-use crate::output::{Output, note};
 use crate::session::access::{transient_member, witness};
 
 /// The members of `retire`.
@@ -41,20 +40,6 @@ fn resolve(directory: &Directory, text: &str) -> Outcome<Vec<String>> {
     Ok(ids)
 }
 
-/// Releases before 0.3.0 acknowledge the request like any other entry, but do not act on it.
-fn warn_of_old_members(observer: &Node) -> Outcome {
-    await_newcomers(observer)?;
-    let mut versions = Versions::read(observer)?;
-    let mut is_old = |id: &str| versions.take(id).is_none_or(|version| version.starts_with("0.2."));
-    if observer.members()?.iter().any(|member| is_old(member.id())) {
-        note(
-            "warning: some members run a release before 0.3.0, which ignores `retire`; if an \
-             election still has no leader, `ban` the lost members",
-        );
-    }
-    Ok(())
-}
-
 /// Succeeds once all present members have the request.
 pub fn run(options: &Options, out: &mut Output, lost: &Lost) -> Outcome {
     // Only an observer lists the members that died before it connected.
@@ -62,7 +47,6 @@ pub fn run(options: &Options, out: &mut Output, lost: &Lost) -> Outcome {
     let mut dead = observer.departures()?;
     dead.retain(|each| each.status == MemberStatus::Dead);
     let directory = Directory::read(&observer)?.with_departed(&dead);
-    warn_of_old_members(&observer)?;
     drop(observer);
     let ids = match lost.exact_id {
         true => lost.members.clone(),

@@ -11,11 +11,9 @@ use crate::commands::common::undo;
 use crate::failure::{Failure, Outcome};
 use crate::options::{Access, Options, positive_duration};
 use crate::output::text::escape;
-use crate::output::{Output, note, type_word};
+use crate::output::{Output, note};
 use crate::session::access::{saving_member, transient_member, witness};
-use crate::session::guest;
 use crate::session::handoff::{Handoff, confirm};
-use crate::session::sources::has_level_2;
 
 /// The options of `share`.
 #[derive(Args, Debug)]
@@ -59,10 +57,7 @@ impl Saving {
 /// Writes a shared value.
 pub fn share(options: &Options, out: &mut Output, new: &NewValue) -> Outcome {
     let access = &options.access;
-    // Invalid settings are reported when the command connects.
-    let keeps_type = !new.input.has_type()
-        && !new.default
-        && guest::read(access).is_ok_and(|guest| has_level_2(&guest.config));
+    let keeps_type = !new.input.has_type() && !new.default;
     // Invalid input fails before the command connects, unless its type depends on the cluster.
     let value = (!keeps_type).then(|| new.input.read()).transpose()?;
     let witness = witness(access)?;
@@ -72,7 +67,7 @@ pub fn share(options: &Options, out: &mut Output, new: &NewValue) -> Outcome {
         (None, None | Some(Value::Text(_))) => new.input.read()?,
         (None, Some(current)) => new.input.read_like(&current)?,
     };
-    let warning = previous.and_then(|previous| warning(access, new, &previous, &value));
+    let warning = previous.and_then(|previous| warning(access, new, &previous));
     let how = new.time.map_or_else(SetOptions::new, |time| SetOptions::new().ttl(time));
     let is_written =
         publish(access, &witness, &new.key, (new.time, new.saving), |node| match new.default {
@@ -88,23 +83,14 @@ pub fn share(options: &Options, out: &mut Output, new: &NewValue) -> Outcome {
 }
 
 /// The warning about a write that loses more of `previous` than the user probably intends.
-fn warning(access: &Access, new: &NewValue, previous: &Entry, value: &Value) -> Option<String> {
-    let (key, old) = (escape(&new.key), previous.value()?);
-    let mut text = String::new();
-    if !new.input.has_type() && type_word(&old) != type_word(value) {
-        text += &format!(
-            "warning: {key} had the type {} and is now text, so its readers may use their \
-             defaults instead. Pass --type to keep the type.\n",
-            type_word(&old)
-        );
-    }
+fn warning(access: &Access, new: &NewValue, previous: &Entry) -> Option<String> {
     // Renewing a temporary value loses nothing.
-    if new.time.is_some_and(|time| previous.ttl().is_none_or(|left| left > time)) {
-        text += &format!(
-            "warning: the previous value of {key} does not return when the new value expires.\n"
-        );
-    }
-    (!text.is_empty()).then(|| text + &undo::advice(access, previous, &old))
+    new.time.filter(|time| previous.ttl().is_none_or(|left| left > *time))?;
+    Some(format!(
+        "warning: the previous value of {} does not return when the new value expires.\n{}",
+        escape(&new.key),
+        undo::advice(access, previous, &previous.value()?)
+    ))
 }
 
 /// Deletes a shared value.

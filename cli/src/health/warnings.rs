@@ -119,7 +119,7 @@ impl Published {
             "{}: anyone who can reach the gossip port can join, read and write",
             first_of(&open)
         );
-        let remedy = "Set the same `secret` on all members, or `seal=off` to accept plaintext.";
+        let remedy = "Give all members the same `secret` or keys, and then set `seal=require`.";
         let finding = Finding::new("plaintext", "Traffic is not encrypted", "", text, remedy);
         (!open.is_empty()).then(|| finding.with_severity(Severity::Notice))
     }

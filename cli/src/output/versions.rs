@@ -17,7 +17,7 @@ const WAIT_MAX: Duration = Duration::from_secs(2);
 /// Interval at which the command checks for missing versions.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
-/// Versions by member id. Members that run 0.1.0 publish none.
+/// Versions by member id.
 pub struct Versions(BTreeMap<String, String>);
 
 impl Versions {
@@ -36,8 +36,7 @@ impl Versions {
     }
 }
 
-/// Waits for the versions of members that have just started, which would otherwise look like
-/// members of an old release.
+/// Waits for the versions of members that have just started, and publish theirs a moment later.
 pub fn await_newcomers(node: &Node) -> Result<()> {
     let deadline = Instant::now() + WAIT_MAX;
     loop {

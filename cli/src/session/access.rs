@@ -1,9 +1,10 @@
 //! Gets into the cluster.
 
+use std::collections::BTreeSet;
 use std::sync::mpsc::{Receiver, channel};
 use std::time::{Duration, Instant};
 
-use cluster_gossip::{Config, ErrorKind, Member, Node, NodeState, cluster_name};
+use cluster_gossip::{Config, ErrorKind, Member, Node, NodeState, SealMode, cluster_names};
 
 use crate::failure::{Failure, Outcome};
 use crate::options::Access;
@@ -21,14 +22,16 @@ const LOOK_INTERVAL: Duration = Duration::from_millis(250);
 const NAME_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Requests the name of the cluster from all seeds at once, so that dead ones delay nothing.
-fn request_name(seeds: &str, timeout: Duration) -> Receiver<String> {
+fn request_name(seeds: &str, timeout: Duration) -> Receiver<BTreeSet<String>> {
     let (sender, names) = channel();
     for seed in seeds.split(',') {
         let (sender, seed) = (sender.clone(), seed.trim().to_owned());
         std::thread::spawn(move || {
-            if let Ok(Some(name)) = cluster_name(&seed, timeout) {
+            if let Ok(found) = cluster_names(&seed, timeout)
+                && !found.is_empty()
+            {
                 // Another seed may have answered first.
-                let _ = sender.send(name);
+                let _ = sender.send(found);
             }
         });
     }
@@ -49,11 +52,44 @@ pub fn missing_name(
     // The spare address counts last, because a member of another cluster may have it.
     let of_spare = spare.map(|seed| request_name(seed, timeout));
     let deadline = Instant::now() + timeout;
-    let first = |names: Receiver<String>| {
+    let first = |names: Receiver<BTreeSet<String>>| {
         names.recv_timeout(deadline.saturating_duration_since(Instant::now())).ok()
     };
     let of_seeds = request_name(&given_seeds(&config.get("seeds")?, spare), timeout);
-    Ok(first(of_seeds).or_else(|| first(of_spare?)))
+    let mut found = first(of_seeds).or_else(|| first(of_spare?)).unwrap_or_default();
+    if found.len() > 1 {
+        let text = format!("several clusters answer: {found:?}; choose one with --cluster NAME");
+        return Err(Failure::Usage(text));
+    }
+    Ok(found.pop_first())
+}
+
+/// Sets `seal=off` for a member that would listen on loopback, if its local seed belongs to a
+/// cluster that is already on the network in plaintext. Its other members must reach this one.
+pub fn adopt_plaintext(config: Config, access: &Access) -> Outcome<Config> {
+    let is_local = !config.is_given("bind") && !config.get("bind")?.starts_with(':');
+    if !is_local || config.get("seeds")?.is_empty() {
+        return Ok(config);
+    }
+    let mut visitor = Config::new().observer(true);
+    for name in ["cluster", "seeds"] {
+        visitor.set(name, &config.get(name)?)?;
+    }
+    let visitor = Node::open(&visitor)?;
+    // The member itself explains a silent seed, and fails if it meets other hosts later.
+    let _ = visitor.wait_synced(Some(NAME_TIMEOUT.min(access.timeout / 2)));
+    let is_networked = visitor.members()?.iter().any(|member| !member.address().ip().is_loopback());
+    Ok(if is_networked { config.seal(SealMode::Off) } else { config })
+}
+
+/// Gives a member any free port, because the default range is for the workers of a service.
+fn with_default_bind(config: Config, access: &Access) -> Outcome<Config> {
+    if config.is_given("bind") || config.get("observer")? == "on" {
+        return Ok(config);
+    }
+    let config = adopt_plaintext(config, access)?;
+    let bind = with_any_port(&config.get("bind")?);
+    Ok(config.bind(bind).imply_bind())
 }
 
 /// Opens a node that has the state of the cluster.
@@ -62,6 +98,7 @@ fn open(access: &Access, mut config: Config, spare: Option<&str>) -> Outcome<Nod
     if let Some(name) = missing_name(&config, access, spare)? {
         config.set("cluster", &name)?;
     }
+    let config = with_default_bind(config, access)?;
     let open = || Ok(guest::open(&config, access)?);
     let node = if config.get("observer")? == "on" { open() } else { leave_on_signal(open) }?;
     match catch_up(&node, start, access.timeout, spare, Some(Progress::start())) {
@@ -149,6 +186,9 @@ pub fn resident(
         if let Some(name) = missing_name(&config, access, spare)? {
             config.set("cluster", &name)?;
         }
+        if joined.is_none() {
+            config = with_default_bind(config, access)?;
+        }
         // A node that has reached nobody is replaced, because its cluster name and its local
         // address were chosen without a network.
         let why = match joined.take().map_or_else(|| guest::open(&config, access), Ok) {
@@ -197,8 +237,11 @@ fn as_member(guest: Guest, access: &Access) -> Outcome<Guest> {
 /// The settings of an observer beside another node of this command, which has any fixed port.
 fn second_observer(access: &Access) -> Outcome<Guest> {
     let guest = guest::read(access)?;
-    let bind = with_any_port(&guest.config.get("bind")?);
-    Ok(Guest { config: guest.config.observer(true).bind(bind), ..guest })
+    let mut config = guest.config.observer(true);
+    if config.is_given("bind") {
+        config.set("bind", &with_any_port(&config.get("bind")?))?;
+    }
+    Ok(Guest { config, ..guest })
 }
 
 /// Opens an observer that runs beside [`member`].
@@ -279,7 +322,9 @@ fn catch_up(
             let seeds = node.setting("seeds").map_err(broken)?;
             names = Some(request_name(&given_seeds(&seeds, spare), NAME_TIMEOUT));
         } else if left.is_zero() {
-            let name = names.and_then(|names| names.try_recv().ok());
+            let mut found = names.and_then(|names| names.try_recv().ok()).unwrap_or_default();
+            let own = found.take(&node.setting("cluster").map_err(broken)?);
+            let name = own.or_else(|| found.pop_first());
             return Err(failed(&explain(node, name.as_deref(), spare).map_err(broken)?));
         }
         let Some(bar) = &mut bar else { continue };

@@ -5,11 +5,11 @@
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
-use cluster_gossip::{Config, ErrorKind, Member, Node};
+use cluster_gossip::{Config, ErrorKind, Member, Node, SealMode};
 
 use crate::failure::{Failure, Outcome};
 use crate::options::Access;
-use crate::session::sources::{self, has_keys, has_level_2, is_option};
+use crate::session::sources::{self, has_keys, is_option};
 
 /// The settings that make a service what it is, besides the port of `bind`.
 pub const IDENTITY: [&str; 8] =
@@ -41,13 +41,17 @@ pub struct Guest {
 pub fn read(access: &Access) -> Outcome<Guest> {
     let (mut spare, mut unused_bind) = (None, None);
     let mut config = sources::read_leniently(access, &IDENTITY)?;
-    let mut service = config.clone();
-    sources::apply_options(&mut service, access)?;
-    // The level's port range says where the workers are, but not where a guest should listen.
-    let is_implied = has_level_2(&service) && !service.is_given("bind");
-    let bind = if is_implied { &service } else { &config }.get("bind")?;
-    config.set("bind", &if is_implied { String::new() } else { with_any_port(&bind) })?;
+    let given_bind = config.is_given("bind").then(|| config.get("bind")).transpose()?;
+    if let Some(bind) = &given_bind {
+        config.set("bind", &with_any_port(bind))?;
+    }
     sources::apply_options(&mut config, access)?;
+    // The default port range says where the workers are, but not where a guest should listen.
+    let is_implied = !config.is_given("bind");
+    let bind = match is_implied {
+        true => config.clone().observer(false).get("bind")?,
+        false => given_bind.unwrap_or_default(),
+    };
     adopt_registry(&mut config, access, split_ports(&bind).1)?;
     if let (host, Some(ports)) = split_ports(&bind)
         && ports != "0"
@@ -60,45 +64,31 @@ pub fn read(access: &Access) -> Outcome<Guest> {
             config.set("seeds", &service())?;
         } else {
             config.set("seeds", &seeds.join(","))?;
-            if access.address.is_empty() {
+            // Without keys, a local cluster of the same name would merge with that of the seeds.
+            if access.address.is_empty() && (!is_implied || has_keys(&config)?) {
                 spare = add_seed(&mut config, &service())?;
             }
         }
     }
-    // Level 2 allows plaintext only on loopback, unless the user has chosen it.
-    if is_implied
-        && !has_keys(&config)?
-        && !config.is_given("seal")
-        && let Some(host) = loopback_host(&config.get("seeds")?)
-    {
-        config.set("bind", &format!("{host}:0"))?;
-    }
     if has_keys(&config)? && config.get("seal")? == "off" {
-        // Members that do not seal are reached too.
-        config.set("seal", "accept")?;
+        // Such a `lead` may found the cluster, so like an agent it has no mode to follow.
+        let may_found = access.is_candidate && is_option(access, "bind");
+        if !may_found || config.is_given("seal") {
+            // Members that do not seal are reached too.
+            config.set("seal", "accept")?;
+        } else if access.keys_file.is_some() {
+            config.set("seal", "require")?;
+        }
         // In a service's file, `off` is a migration step that the cluster may pass at any time.
         if !is_option(access, "seal") {
             config = config.follow_seal();
         }
     }
     if config.get("seeds")?.is_empty() {
-        let text = "no member address given: pass --address HOST:PORT\nFor a `cluster-gossip \
-                    agent` on this machine, use --address 127.0.0.1:4711";
+        let text = "no member address given: pass --address HOST, or --address HOST:PORT";
         return Err(Failure::Usage(text.into()));
     }
     Ok(Guest { config, spare, unused_bind })
-}
-
-/// The loopback address that reaches these seeds, if they are all on this machine.
-fn loopback_host(seeds: &str) -> Option<&'static str> {
-    let host = |seed: &str| match split_ports(seed.trim()).0.trim_matches(['[', ']']) {
-        "::1" => Some("[::1]"),
-        host if host == "localhost" || host.parse().is_ok_and(|ip: Ipv4Addr| ip.is_loopback()) => {
-            Some("127.0.0.1")
-        }
-        _ => None,
-    };
-    seeds.split(',').map(host).collect::<Option<Vec<_>>>()?.first().copied()
 }
 
 /// Makes the registry one of the `seeds`, which the commands diagnose. `ports` are the service's.
@@ -195,7 +185,7 @@ fn reachable(host: &str) -> String {
 /// The address that the library chooses for a name, an interface or a subnet. A node without seeds
 /// shows it, and contacts nobody.
 fn bound_ip(host: &str) -> Option<IpAddr> {
-    let node = Node::open(&Config::new().bind(format!("{host}:0"))).ok()?;
+    let node = Node::open(&Config::new().bind(format!("{host}:0")).seal(SealMode::Off)).ok()?;
     Some(node.setting("bind").ok()?.parse::<SocketAddr>().ok()?.ip())
 }
 

@@ -99,7 +99,6 @@ pub fn confirm(node: &Node, seq: u64, timeout: Duration) -> Outcome {
         std::thread::sleep(LOOK_INTERVAL);
     }
     let text = "no other member can keep the change, so it is lost when this command \
-                exits\nMembers running a release without shared values cannot keep it. Upgrade one \
-                of them, or run `cluster-gossip agent`.";
+                exits\nStart a member that stays, such as `cluster-gossip agent`.";
     Err(last_error.map_or_else(|| Failure::Other(text.into()), |error| unsure(error.message())))
 }

@@ -51,7 +51,15 @@ pub fn explain(node: &Node, found: Option<&str>, spare: Option<&str>) -> Result<
             let stranger = format!("the process there is not a member, or {sealed}");
             let silent =
                 format!("UDP is blocked, the process is paused or is not a member, or {sealed}");
-            seeds.replace(STRANGER, &stranger).replace(SILENT, &silent)
+            seeds.replace(STRANGER, &stranger).replace(SILENT, &silent) + port_hint(&seeds)
         }
     })
+}
+
+/// A member that started while its predecessor still ran has a later port of the default range.
+fn port_hint(seeds: &str) -> &'static str {
+    match seeds.lines().any(|line| line.contains(":4711: ") && line.contains("refused")) {
+        true => "\nThe members may have taken other ports: omit :4711 to try 4711 to 4774",
+        false => "",
+    }
 }

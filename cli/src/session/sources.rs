@@ -38,7 +38,7 @@ pub fn read(access: &Access) -> Outcome<Config> {
 }
 
 /// As [`read`] without the `skipped` settings, and prints the doubts about what it has read. A
-/// variable that is no setting is only such a doubt, because scripts with one must keep working.
+/// variable that names no setting only causes a warning, because a newer library may know it.
 pub fn read_leniently(access: &Access, skipped: &'static [&'static str]) -> Outcome<Config> {
     // Some subcommands open several nodes.
     static DOUBTS: Once = Once::new();
@@ -50,11 +50,6 @@ pub fn read_leniently(access: &Access, skipped: &'static [&'static str]) -> Outc
             Err(error) if error.kind() == ErrorKind::UnknownSetting => {
                 doubts.push(format!("ignored: {}", error.message()));
             }
-            // Released commands ignored this variable, so a script may use it for something else.
-            Err(error) if name.eq_ignore_ascii_case("CLUSTER_GOSSIP_SECRET") => {
-                doubts.push(format!("ignored, so it encrypts nothing: {}", error.message()));
-            }
-            Err(_) if read_as_line(&mut config, &name, &value) => {}
             _ => variables.push((name, value)),
         }
     }
@@ -62,13 +57,6 @@ pub fn read_leniently(access: &Access, skipped: &'static [&'static str]) -> Outc
     doubts.extend_from_slice(config.warnings());
     DOUBTS.call_once(|| doubts.iter().for_each(|text| note(text)));
     Ok(config)
-}
-
-/// The first releases took variables literally. A settings text still does that, with a warning,
-/// for a value that is invalid today. Returns whether the variable was accepted.
-fn read_as_line(config: &mut Config, variable: &str, value: &str) -> bool {
-    let name = variable.strip_prefix("CLUSTER_GOSSIP_").filter(|_| !value.contains(['\n', '\r']));
-    name.is_some_and(|name| config.read_text(&format!("{}={value}", name.to_lowercase())).is_ok())
 }
 
 /// Lays the options over `config`.
@@ -101,11 +89,6 @@ pub fn is_option(access: &Access, name: &str) -> bool {
 
 pub fn has_secret(config: &Config) -> Outcome<bool> {
     Ok(!config.get("secret")?.is_empty() || !config.get("secret_file")?.is_empty())
-}
-
-/// Whether the `defaults` setting is at least 2.
-pub fn has_level_2(config: &Config) -> bool {
-    config.get("defaults").is_ok_and(|level| level.parse().is_ok_and(|level: u32| level >= 2))
 }
 
 pub fn has_keys(config: &Config) -> Outcome<bool> {

@@ -49,7 +49,7 @@ fn agent_serves_metrics_and_no_values() {
     let (_agent, address) = start(&[&agent[..], &["127.0.0.1:0"]].concat());
     let get = |path| http(&address, "localhost", path);
     until("the agent is ready", || get("/healthz").0 == 200);
-    assert!(get("/metrics").1.contains("\ncluster_gossip_shared_file_failing 0\n"));
+    assert!(scrape(&address).contains("\ncluster_gossip_shared_file_failing 0\n"));
     assert_eq!(get("/api/shared").0, 404);
     assert_eq!(run(&[&agent[..], &[&address]].concat()).status.code(), Some(2));
 }
@@ -60,12 +60,10 @@ fn lead_serves_metrics_while_it_waits_and_while_it_leads() {
     let (_nodes, seed) = cluster(&Config::new().cluster("cli-exporter"));
     let lead = ["-a", &seed, "lead", "job", "--metrics-listen=127.0.0.1:0", "--", "sleep", "60"];
     let (_waiting, address) = start(&[&["-c", "other"], &lead[..]].concat());
-    assert!(http(&address, "localhost", "/metrics").1.contains("{state=\"starting\"} 1"));
+    assert!(scrape(&address).contains("{state=\"starting\"} 1"));
     assert_eq!(http(&address, "localhost", "/healthz").0, 503);
     let (_leading, address) = start(&lead);
-    until("it leads", || {
-        http(&address, "localhost", "/metrics").1.contains("\ncluster_gossip_elections_led 1\n")
-    });
+    until("it leads", || scrape(&address).contains("\ncluster_gossip_elections_led 1\n"));
 }
 
 #[test]

@@ -57,7 +57,7 @@ fn failing_endpoints_are_one_finding_until_an_endpoint_is_healthy() {
     let one = only_finding(&address, "endpoint_failing");
     assert!(one["member"] == "b" && one["service"] == "web" && has(&one["text"], "no <db>"));
     let series = "cluster_gossip_service_endpoints{service_name=\"web\",state=\"failing\"} 1\n";
-    assert!(http(&address, "localhost", "/metrics").1.contains(series));
+    assert!(scrape(&address).contains(series));
     assert_eq!(failure(&["-a", &seed, "check"]).0, 5);
     assert!(text(&["-a", &seed, "services"]).contains("its check fails: no <db>"));
     let web = &json(&["-a", &seed, "services", "web", "--json"])[0];
@@ -82,7 +82,7 @@ fn schedule_is_a_finding_only_while_it_is_registered_and_failing() {
     let failing = only_finding(&address, "schedule_failing");
     assert!(failing["schedule"] == "report" && has(&failing["text"], "no db"), "{failing}");
     let series = "cluster_gossip_schedule_failing{schedule=\"report\"} 1\n";
-    assert!(http(&address, "localhost", "/metrics").1.contains(series));
+    assert!(scrape(&address).contains(series));
     let report = &json(&["-a", &seed, "schedules", "--json"])[0];
     assert!(report["status"] == "failing" && has(&report["error"], "no db"), "{report}");
     assert!(report["last_success"].is_null() && report["next_run"].is_string(), "{report}");
@@ -141,7 +141,7 @@ fn backup_and_restore_leave_schedule_records_alone() {
         a.share(key, record(2)).unwrap();
     }
     a.unshare("schedule:own").unwrap();
-    // Older releases save records too.
+    // Stored backups may contain records too.
     let row = r#"{"key":"schedule:old","type":"json","value":RECORD},"#
         .replace("RECORD", r#"{"schedule":"1h","done_ms":0,"next_ms":1}"#);
     let saved = std::fs::read_to_string(&file).unwrap();

@@ -49,7 +49,7 @@ fn watch_follows_a_shared_value_to_its_end() {
 
 #[test]
 fn share_fails_if_no_member_can_inherit() {
-    // This member stores the entry and has no room for the value, like one of an older release.
+    // This member stores the entry and has no room for the value.
     let mut config = Config::new().cluster("cli-no-heir").bind("127.0.0.1:0");
     config.set("max_shared_size", "1KiB").unwrap();
     let node = Node::open(&config).unwrap();

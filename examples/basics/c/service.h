@@ -66,7 +66,8 @@ static inline int service_run(gossip_status (*start)(struct service *), void *da
 
     setvbuf(stdout, NULL, _IOLBF, 0);
     service_block_signals(&service.signals);
-    if (gossip_config_new(&config) || gossip_config_set(config, "defaults", "2", err, sizeof err) ||
+    if (gossip_config_new(&config) ||
+        gossip_config_set(config, "cluster", "default", err, sizeof err) ||
         gossip_config_read_env(config, NULL, 0, err, sizeof err) ||
         gossip_open(config, &service.node, err, sizeof err))
         return service_fail(err);

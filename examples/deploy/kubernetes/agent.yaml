@@ -27,7 +27,6 @@ spec:
           command: [cluster-gossip, agent]
           env:
             - {name: CLUSTER_GOSSIP_CLUSTER, value: shop}
-            - {name: CLUSTER_GOSSIP_DEFAULTS, value: "2"}
             - {name: CLUSTER_GOSSIP_BIND, value: ":4711"}
             - {name: CLUSTER_GOSSIP_REGISTRY, value: shop-gossip}
             - {name: CLUSTER_GOSSIP_SECRET_FILE, value: /etc/shop/secret}

@@ -3,8 +3,8 @@ module telemetry
 go 1.24.0
 
 require (
-	github.com/cluster-gossip/cluster-gossip/bindings/go v0.4.0
-	github.com/cluster-gossip/cluster-gossip/bindings/go/prom v0.4.0
+	github.com/cluster-gossip/cluster-gossip/bindings/go v0.5.0
+	github.com/cluster-gossip/cluster-gossip/bindings/go/prom v0.5.0
 	go.opentelemetry.io/contrib/bridges/prometheus v0.65.0
 	go.opentelemetry.io/otel v1.40.0
 	go.opentelemetry.io/otel/exporters/otlp/otlpmetric/otlpmetrichttp v1.40.0

@@ -29,7 +29,7 @@ pub(crate) fn setting(name: &str) -> Option<&'static Setting> {
     ROWS.iter().find(|row| letters(row.name()).eq(letters(name)))
 }
 
-/// Like [`setting`], where the name could also be a tag, a list item or a section. Released texts
+/// Like [`setting`], where the name could also be a tag, a list item or a section. Stored texts
 /// may use the names of newer settings in these ways, as in `tags=role=web registry=eu`.
 pub(crate) fn keyword(name: &str) -> Option<&'static Setting> {
     /// The index of the last setting whose name is reserved. It must never grow.

@@ -32,8 +32,6 @@ pub(in crate::engine) struct Addresses {
     answers: HashMap<LifeId, Answer>,
     /// Members that state a new address, but do not answer there.
     moves: BTreeMap<LifeId, FailedMove>,
-    /// The incarnation with which this node has moved, until a member knows it.
-    pub(super) own_move: Option<u64>,
 }
 
 /// The tries to reach a member at its new address.

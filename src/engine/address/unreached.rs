@@ -16,7 +16,7 @@ use crate::engine::telemetry::warnings::WARNING_INTERVAL;
 use crate::error::{Status, shown};
 use crate::model::{Cause, Claim, LifeId, MemberStatus};
 use crate::time::Time;
-use crate::wire::frame::{Accusation, Challenge, DigestRow, Frame, Record};
+use crate::wire::frame::{Accusation, Challenge, Frame, Record};
 
 /// Time without an answer after which an address is reported as unreachable. Long enough for
 /// several tries over a slow path that loses packets.
@@ -25,10 +25,6 @@ const UNREACHED_AFTER: Duration = Duration::from_secs(2);
 /// Number of tries after which the new address of a member is reported as wrong. A try is one round
 /// trip, so at 5 % loss all four fail by chance once in 10,000 moves.
 const MOVE_TRIES: u32 = 4;
-
-/// Time after which a node warns that no member has accepted its new address. It is three times
-/// [`UNREACHED_AFTER`], so that their notices come first: they may make it choose another address.
-const UNCONFIRMED_AFTER: Duration = UNREACHED_AFTER.saturating_mul(3);
 
 /// Maximum number of newcomers to remember, the latest ones. Each `JOIN` searches them, and a
 /// forgotten newcomer only delays a warning.
@@ -193,36 +189,6 @@ fn report(cx: &mut Context, id: &str, to: Target, advertised: SocketAddr) {
     cx.send(to, &Frame::Challenge(NOTICE));
 }
 
-/// Notes that this node advertises another address.
-pub(crate) fn on_moved(cx: &mut Context) {
-    let is_known = cx.members.len() > 1;
-    cx.addresses.own_move = is_known.then_some(cx.members.local().claim.incarnation);
-}
-
-/// Handles a digest row about this node. Warns if all members go on stating the claim from before
-/// its move, because those of former releases send no notice.
-pub(crate) fn on_own_row(cx: &mut Context, sender: LifeId, row: &DigestRow) {
-    let Some(moved) = cx.addresses.own_move else { return };
-    let (me, own) = (cx.me(), cx.members.local().claim.address);
-    if row.incarnation >= moved {
-        cx.addresses.own_move = None;
-        return cx.addresses.note_move(me);
-    }
-    if row.status != MemberStatus::Alive || !cx.members.contains(sender) {
-        return;
-    }
-    let failed = cx.addresses.note_failed_move(cx.now, (me, own));
-    if failed.tries >= MOVE_TRIES && failed.first + UNCONFIRMED_AFTER <= cx.now {
-        cx.warn("advertise", Status::Advertise, || {
-            format!(
-                "other members still use this node's previous address, because they cannot reach \
-                 it at its advertised address {own}. Set advertise to an address that other hosts \
-                 can reach, correct the DNS record, or allow UDP"
-            )
-        });
-    }
-}
-
 /// The text for a node that `peer` cannot reach at the address that it advertises.
 pub(crate) fn notice(cx: &Context, peer: SocketAddr) -> String {
     let own = cx.members.local().claim.address;
@@ -293,26 +259,6 @@ mod tests {
     fn only_answer_from_elsewhere_prevents_suspicion() {
         assert!(is_alive_elsewhere(true), "it answers there");
         assert!(!is_alive_elsewhere(false), "the packets may be forged");
-    }
-
-    #[test]
-    fn move_that_no_member_accepts_gives_warning() {
-        for is_accepted in [false, true] {
-            let (mut engine, peer) = (engine(Settings::default()), LifeId(2));
-            engine.merge_for_test(START, peer, record(peer, 1, MemberStatus::Alive));
-            let row = |cx: &Context| cx.members.digest_rows(&[cx.me()]).remove(0);
-            let former = row(&engine.cx);
-            engine.handle_address(START, ([10, 9, 9, 9], 9).into());
-            let cx = &mut engine.cx;
-            if is_accepted {
-                on_own_row(cx, peer, &row(cx));
-            }
-            for second in 0..10 {
-                cx.now = START + Duration::from_secs(second);
-                on_own_row(cx, peer, &former);
-            }
-            assert_eq!(cx.warnings.allow(cx.now, "advertise"), is_accepted);
-        }
     }
 
     #[test]

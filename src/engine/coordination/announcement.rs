@@ -1,8 +1,7 @@
 //! Confirms that all present members have this node's current record, with its weight and tags.
 //!
 //! A draining node sets `weight=0` and waits here; after that, no member assigns a key to it.
-//! Rumors carry the record. This module only queries which incarnation each member has, with a
-//! frame that every release answers.
+//! Rumors carry the record. This module only queries which incarnation each member has.
 
 use crate::engine::context::Context;
 use crate::engine::coordination::confirmation::{self, Confirmation, names};

@@ -70,7 +70,6 @@ impl Engine {
             version::publish(cx, own);
         }
         housekeeping::share_wake_up(cx, self.detector.next_ring_probe());
-        self.copies.look_at_seed(cx, self.joining.unknown_admissions(cx).last());
         self.sync.offer_journals(cx);
         let expired = self.heartbeat.check_others(cx);
         self.bans.ban_expired(cx, &expired);

@@ -4,7 +4,6 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use crate::engine::address::unreached;
 use crate::engine::context::Context;
 use crate::engine::coordination::delivery::Outcome;
 use crate::engine::discovery::joining::bootstrap::addresses::ProbeEvent;
@@ -363,9 +362,6 @@ impl Engine {
         if former != address {
             self.detector.on_address_changed(&mut self.cx);
             self.update_contact(|contact| contact.address = address);
-            if self.cx.members.role().is_listed() {
-                unreached::on_moved(&mut self.cx);
-            }
             // Its notices would keep them waiting, while their requests go to the former address.
             serving::dismiss(&mut self.cx);
             self.copies.on_moved(&mut self.cx, former);

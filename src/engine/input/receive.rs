@@ -47,12 +47,6 @@ impl Engine {
             return self.handle_sealed(from, path, bytes);
         }
         let opened = packet::open(bytes, packet::tag_for(bytes, self.cluster, &self.cx.settings));
-        // Even if this node requires seals, because keys are no remedy for that sender.
-        if let Ok((head, frames)) = &opened
-            && let Some(id) = rejected::former_newcomer(*head, frames)
-        {
-            return rejected::count_former(&mut self.cx, from, &id);
-        }
         match opened {
             Ok((head, _)) if self.refuses_plain(from, head) => {
                 self.foreign_key.on_plain(&self.cx, from, head);
@@ -473,6 +467,9 @@ impl Engine {
     ) {
         self.lifecycle.on_rows(&mut self.cx, sender.0, &statement.rows);
         self.messaging.on_rows(&self.cx, sender.0, &statement.rows);
+        if statement.purpose == Purpose::Query {
+            self.messaging.on_query(&mut self.cx, sender.0);
+        }
         // The answer may be large, so one packet gets one.
         if statement.purpose != Purpose::Request || self.cx.reply.may_compare() {
             if statement.purpose == Purpose::Request && sender.1 == Relation::Member {
@@ -481,12 +478,7 @@ impl Engine {
             self.sync.on_statement(&mut self.cx, sender, statement);
         }
         if let Some(coverage) = self.sync.take_coverage() {
-            self.readiness.on_coverage(
-                &mut self.cx,
-                (&self.joining, &mut self.sync),
-                sender.0,
-                &coverage,
-            );
+            self.readiness.on_coverage(&mut self.cx, &mut self.sync, sender.0, &coverage);
         }
     }
 

@@ -4,10 +4,9 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use crate::engine::context::Context;
-use crate::error::{Status, shown};
+use crate::error::Status;
 use crate::model::{LifeId, SealMode};
 use crate::time::Time;
-use crate::wire::frame::{Join, kind};
 use crate::wire::packet::{self, Reject};
 use crate::wire::sealed;
 
@@ -131,31 +130,6 @@ pub(in crate::engine) fn warn_of_unused_keys(cx: &mut Context) {
                 .to_owned()
         });
     }
-}
-
-/// The member id in a packet that begins with a `JOIN` of the former wire format.
-pub(in crate::engine) fn former_newcomer(
-    head: packet::Head,
-    frames: &packet::Frames<'_>,
-) -> Option<String> {
-    // Only newcomers send to any node, so the packets of members cost nothing here.
-    if head.target != LifeId::NONE {
-        return None;
-    }
-    let Ok((kind::JOIN, body)) = frames.clone().next()? else { return None };
-    Join::of_former_format(body).filter(|record| record.nonce == head.sender).map(|r| r.id)
-}
-
-/// Counts the packet of a newcomer that [`former_newcomer`] has found.
-pub(in crate::engine) fn count_former(cx: &mut Context, from: SocketAddr, id: &str) {
-    cx.counters.dropped_version += 1;
-    cx.warn("version", Status::NotSupported, || {
-        format!(
-            "{} at {from} cannot join: it runs an older release of the library with an \
-             incompatible wire format. Upgrade that application",
-            shown(id)
-        )
-    });
 }
 
 /// Counts a packet by the reason for which it was dropped.

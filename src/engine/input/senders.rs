@@ -57,9 +57,6 @@ pub(in crate::engine) fn note_heard(
     let contact = member.peer.contact_mut();
     (contact.heard, contact.unanswered, contact.missed_ack) = (now, 0, false);
     let address = member.claim.address;
-    if path == Path::Stream {
-        cx.outbox.paths.watch.on_received(life);
-    }
     let routes = &cx.outbox.routes;
     if path != Path::Datagram || routes.towards(address) == from {
         return false;

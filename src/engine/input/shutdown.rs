@@ -1,6 +1,5 @@
 //! The three ways in which an application stops its node. All are inputs of the lifecycle.
 
-use crate::config::defaults::Behavior;
 use crate::engine::Engine;
 use crate::engine::lifecycle::transitions::Trigger;
 use crate::time::Time;
@@ -15,14 +14,11 @@ impl Engine {
     }
 
     /// Handles the timeout of the application's call of `leave`. The process may exit next, which
-    /// would look like a crash. Returns whether the departure is still not announced.
-    pub fn on_leave_timeout(&mut self, now: Time) -> bool {
+    /// would look like a crash. So the node announces its departure now.
+    pub fn on_leave_timeout(&mut self, now: Time) {
         self.begin(now);
-        if self.cx.settings.has(Behavior::PromptDeparture) {
-            self.lifecycle.cut_drain_short(now);
-        }
+        self.lifecycle.cut_drain_short(now);
         self.finish();
-        self.lifecycle.is_draining()
     }
 
     /// Leaves because the process exits or has dropped the node. The application notices nothing,

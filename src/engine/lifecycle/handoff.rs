@@ -16,7 +16,7 @@ use crate::collections::hash::HashSet;
 use crate::engine::Reached;
 use crate::engine::context::Context;
 use crate::engine::coordination::confirmation::{self, Confirmation, names};
-use crate::engine::coordination::delivery::{keepers, proof};
+use crate::engine::coordination::delivery::proof;
 use crate::engine::link::outbox::Target;
 use crate::engine::members::member::Member;
 use crate::engine::membership::{inform, local};
@@ -53,8 +53,6 @@ struct Peer {
     answer: Answer,
     /// It has the cluster's state, so it needs only what this node publishes.
     is_synced: bool,
-    /// Its release keeps shared values.
-    keeps_shared: bool,
     /// A `READABLE` has shown that it can read all the entries.
     reads_all: bool,
     /// It was queried between two rounds.
@@ -172,7 +170,6 @@ impl Handoff {
                 life,
                 answer: Answer::Pending,
                 is_synced,
-                keeps_shared: cx.store.mark_of(life).is_some(),
                 reads_all: false,
                 is_confirming: false,
             });
@@ -220,7 +217,6 @@ impl Handoff {
     pub(super) fn on_readable(&mut self, sender: LifeId, readable: &Readable) {
         let (first, goal) = (self.seqs.first().copied().unwrap_or(1), self.goal());
         let Some(peer) = self.peers.iter_mut().find(|peer| peer.life == sender) else { return };
-        peer.keeps_shared = true;
         let has_entry = |(from, to): &(u64, u64)| {
             self.seqs.get(self.seqs.partition_point(|seq| seq <= from)).is_some_and(|seq| seq <= to)
         };
@@ -292,7 +288,7 @@ impl Handoff {
     pub(super) fn advance(&mut self, cx: &mut Context, is_announcing: bool) -> bool {
         let is_pending = self.peers.iter().any(|peer| peer.answer == Answer::Pending);
         let is_awaited = self.peers.iter().any(|peer| self.is_awaited(cx, peer));
-        let is_needless = self.seqs.is_empty() || self.holders().any(|peer| self.is_safe_at(peer));
+        let is_needless = self.seqs.is_empty() || self.holders().next().is_some();
         // In a reload all known peers leave too, and the new workers appear a moment later.
         let is_validating = !cx.addresses.unproven.is_empty() && cx.now < self.began + SILENCE;
         let may_meet_peer = (is_validating || is_announcing) && !cx.store.is_frozen();
@@ -323,10 +319,6 @@ impl Handoff {
         self.holders().filter(|peer| self.has_republished && !peer.is_synced).map(|peer| peer.life)
     }
 
-    fn is_safe_at(&self, holder: &Peer) -> bool {
-        holder.keeps_shared || !self.knows.shared
-    }
-
     /// Queries a peer. Its answer also makes sync send the entries that it lacks.
     fn query(&self, cx: &mut Context, to: Target) {
         inform::send_records(cx, to, &[cx.me()]);
@@ -343,9 +335,6 @@ impl Handoff {
             cx.log(Level::Debug, || {
                 format!("handoff: flushed to {}", names(cx, holders.iter().copied()))
             });
-            if !self.holders().any(|peer| self.is_safe_at(peer)) {
-                keepers::warn(cx);
-            }
         }
         cx.store.end_flush(failure);
     }

@@ -64,11 +64,6 @@ impl Lifecycle {
         }
     }
 
-    /// Whether the node is leaving, but has not announced that yet.
-    pub(crate) fn is_draining(&self) -> bool {
-        matches!(self, Lifecycle::Withdrawing { .. } | Lifecycle::Draining(_))
-    }
-
     /// Stops waiting for the application's work.
     pub(crate) fn cut_drain_short(&mut self, now: Time) {
         if let Lifecycle::Withdrawing { drain, .. } | Lifecycle::Draining(drain) = self {

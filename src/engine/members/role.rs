@@ -84,8 +84,8 @@ impl Role {
         self == Role::Member
     }
 
-    /// Whether the node is sure to send its record when it changes. Observers of older releases do
-    /// not.
+    /// Whether the node is sure to deliver its record when it changes. An observer sends it only
+    /// once, and no digest reveals a loss.
     pub(in crate::engine) fn reports_changes(self) -> bool {
         self == Role::Member
     }

@@ -147,7 +147,7 @@ fn retire_matching(cx: &mut Context, matches: impl Fn(&Claim) -> bool) {
         let life = claim.nonce;
         claim.accuse(cx.now, MemberStatus::Left, Cause::None, LifeId::NONE);
         if cx.members.contains(life) {
-            // As if it came from the member itself, so that older releases are told too.
+            // As if it came from the member itself, so that it spreads like any departure.
             merge::replace_claim(cx, life, claim);
         } else {
             unlisted.push(claim.clone());

@@ -20,8 +20,8 @@ const ASKED_MAX: usize = 8;
 /// Minimum interval of requests to a peer. It is longer than a round trip.
 const INTERVAL: Duration = Duration::from_millis(500);
 
-/// The same after the peer has ignored several requests. It is for older members, which never
-/// answer.
+/// The same after the peer has ignored several requests. A peer never answers for a key that it
+/// lacks.
 const SLOW_INTERVAL: Duration = Duration::from_secs(30);
 
 /// Asks some peers whose keys are not proven. Call it about once a second.

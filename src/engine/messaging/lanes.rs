@@ -129,6 +129,14 @@ impl Lanes {
         }
     }
 
+    pub(super) fn send_position(&mut self, cx: &mut Context, life: LifeId) {
+        if self.lanes.contains_key(&life)
+            && let Some(to) = cx.members.target(life).filter(|_| is_reachable(cx, life))
+        {
+            self.touch(life).0.sender.send_position(cx, to);
+        }
+    }
+
     /// Notes the offset at which the stream of a member that has left ends.
     pub(super) fn expect_end(&mut self, now: Time, life: LifeId, end: u64) {
         self.touch(life).0.receiver.expect_end(now, end);
@@ -156,7 +164,7 @@ impl Lanes {
     }
 
     /// Drops the messages that were queued for a member without knowing whether it listens, unless
-    /// it is receiving them. It gets no gap marker, which an older release would never acknowledge.
+    /// it is receiving them. It gets no gap marker, because it may not listen at all.
     pub(super) fn withdraw(&mut self, cx: &Context, life: LifeId, is_loss: bool) {
         if self.lanes.get(&life).is_some_and(|lane| !lane.sender.was_answered()) {
             let sender = &mut self.touch(life).0.sender;

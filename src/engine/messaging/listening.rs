@@ -1,6 +1,6 @@
 //! Confirms that peers know this node's listeners.
 //!
-//! All waits share one round of queries, which every release answers. A peer that is late is
+//! All waits share one round of queries. A peer that is late is
 //! skipped until it catches up, so a paused member delays one round and not each new listener.
 //!
 //! The wait during the join counts too. For example, C joins through A, and waits 150 ms for the

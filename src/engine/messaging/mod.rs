@@ -23,7 +23,6 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::config::defaults::Behavior;
 use crate::engine::context::Context;
 use crate::engine::timers::Timer;
 use crate::model::{LifeId, MemberStatus};
@@ -91,6 +90,14 @@ impl Messaging {
 
     pub(crate) fn on_rows(&mut self, cx: &Context, peer: LifeId, rows: &[DigestRow]) {
         self.listening.on_rows(cx, peer, rows);
+    }
+
+    /// Handles a query, whose answer may let the peer leave.
+    ///
+    /// Example: A's request to B is lost, and B asks whether A knows that B has given up its keys.
+    /// The position travels with the answer, so B waits for the retransmission before it leaves.
+    pub(crate) fn on_query(&mut self, cx: &mut Context, peer: LifeId) {
+        self.lanes.send_position(cx, peer);
     }
 
     pub(crate) fn on_records(&mut self, peer: LifeId, records: &[Record]) {
@@ -290,19 +297,17 @@ impl Messaging {
 
     fn progress(&self, cx: &Context) -> Progress {
         let mut progress = Progress::up_to(self.taken);
-        let skips_slow = cx.settings.has(Behavior::SkippedSlowReceiver);
         for (life, lane) in self.lanes.unacknowledged() {
             let acknowledged = lane.oldest().map_or(self.taken, |chunk| chunk.preceding);
             progress.flushed = progress.flushed.min(acknowledged);
             if lane.is_responsive(cx, life) {
                 progress.delivered = progress.delivered.min(acknowledged);
-                if !(skips_slow && lane.is_bottleneck(cx, life)) {
+                if !lane.is_bottleneck(cx, life) {
                     progress.awaited.push((life, acknowledged));
                 }
             }
         }
-        let kept = self.lanes.kept().filter(|(life, _)| self.unmet.is_awaited(cx, *life));
-        progress.kept = kept.min_by_key(|(_, acknowledged)| *acknowledged);
+        progress.kept = self.lanes.kept().min_by_key(|(_, acknowledged)| *acknowledged);
         progress
     }
 }

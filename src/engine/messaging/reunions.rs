@@ -67,7 +67,7 @@ fn topic_of(entry: &Entry) -> Option<&str> {
     entry.key().strip_prefix(TOPIC_PREFIX).filter(|_| !entry.head().deleted)
 }
 
-/// A member of a release without messages has no topic, and so gets no frame.
+/// Whether a member has a listener. One without a topic needs no frame.
 pub(super) fn listens(cx: &Context, life: LifeId) -> bool {
     cx.members.get(life).is_some_and(|it| it.log.shown().any(|entry| topic_of(entry).is_some()))
 }

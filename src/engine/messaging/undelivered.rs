@@ -4,7 +4,7 @@
 //! and anything that it sends to B may be dropped. But the other members pass on A's departure, so
 //! B learns from its tag where A's lane ended. B reports a gap unless it receives that much.
 //!
-//! It is a tag because older members drop a field that is appended to a record.
+//! It is a tag because members drop an unknown field that is appended to a record.
 
 use crate::model::{LifeId, Tags, with_tag};
 

@@ -6,7 +6,6 @@
 
 use std::collections::BTreeMap;
 
-use crate::config::defaults::Behavior;
 use crate::engine::context::Context;
 use crate::engine::membership::deaths;
 use crate::engine::membership::merge::OLD_CLAIM;
@@ -60,11 +59,6 @@ impl Unmet {
         self.members.entry(life).and_modify(|member| member.met_at = Some(now));
     }
 
-    /// Whether waits count this member's messages. A lost host would fail them for a whole grace.
-    pub(super) fn is_awaited(&self, cx: &Context, life: LifeId) -> bool {
-        !self.members.contains_key(&life) || cx.settings.has(Behavior::AwaitedUnmet)
-    }
-
     /// Warns at the first message that waits for such a member.
     pub(super) fn on_kept(&mut self, cx: &Context, life: LifeId) {
         if let Some(member) = self.members.get_mut(&life).filter(|member| !member.has_warned)
@@ -83,7 +77,6 @@ impl Unmet {
     /// Releases the members that have returned or exited, or whose grace has ended. A topic that
     /// arrives even later gets a gap, as after any reunion.
     pub(super) fn review(&mut self, cx: &Context, lanes: &mut Lanes) {
-        let is_awaited = cx.settings.has(Behavior::AwaitedUnmet);
         self.members.retain(|life, member| {
             let end = member.met_at.map(|at| at + OLD_CLAIM).or_else(|| grace_end(cx, *life));
             if end.is_some_and(|end| cx.now < end) {
@@ -91,7 +84,7 @@ impl Unmet {
             }
             cx.store.members.set_unmet(*life, false);
             if member.met_at.is_none() || !listens(cx, *life) {
-                lanes.withdraw(cx, *life, is_awaited && end.is_some() && member.met_at.is_none());
+                lanes.withdraw(cx, *life, end.is_some() && member.met_at.is_none());
             }
             false
         });

@@ -342,13 +342,12 @@ impl Engine {
         let gauge = |name, help, value: usize| Reading::gauge(name, help, value as u64);
         let cx = &self.cx;
         let (present, departed) = self.member_counts();
-        // Every member has a version entry, which would add the cluster size to the key count.
+        // Every member has these entries, which would add the cluster size to the key count.
         let sizes = cx.members.iter().map(|(life, member)| {
-            let (keys, bytes) = member.log.size();
-            match cx.store.entry(key::VERSION, life) {
-                Some(entry) => (keys.saturating_sub(1), bytes.saturating_sub(entry.size())),
-                None => (keys, bytes),
-            }
+            let own = [key::VERSION, key::GRACE].map(|key| cx.store.entry(key, life));
+            own.iter().flatten().fold(member.log.size(), |(keys, bytes), entry| {
+                (keys.saturating_sub(1), bytes.saturating_sub(entry.size()))
+            })
         });
         let is_unsynced = cx.members.local().claim.stage != JoinStage::Synced;
         let unsynced =
@@ -387,7 +386,7 @@ impl Engine {
                  0",
                 usize::try_from(cx.pace.spread_time(cx.now).as_micros()).unwrap_or(usize::MAX),
             )
-            .placed(Place::AlsoInSeconds("load_lag_seconds")),
+            .placed(Place::InSeconds("load_lag_seconds")),
             gauge(
                 "writes_behind",
                 "Writes by present members that this node is missing, although it has later writes",

@@ -1,9 +1,8 @@
 //! Publishes the library version of this member, so that operators can follow a rolling upgrade.
 //!
-//! The version is an entry, because older members drop unknown fields of a member record, and
+//! The version is an entry, because members drop unknown fields of a member record, and
 //! applications would see a tag. It is written once, with the first housekeeping instead of at
-//! startup: joining then transfers no extra state, and an application that writes right after
-//! opening its node still gets the sequence number 1.
+//! startup: joining then transfers no extra state.
 
 use crate::engine::context::Context;
 use crate::engine::members::member::ESTABLISHED_AFTER;

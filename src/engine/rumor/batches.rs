@@ -31,7 +31,6 @@ const GATHER_TIME: Duration = Duration::from_millis(10);
 const GATHER_TIME_MAX: Duration = Duration::from_millis(100);
 
 /// Maximum number of waiting segments of one owner, so that a broken one cannot fill the queue.
-/// Some releases submit that many at once.
 const OWNER_SEGMENTS_MAX: usize = 8;
 
 /// Number of flights in a row that a collector may acknowledge without sending them on. One may
@@ -223,9 +222,7 @@ impl BatchRumors {
         batch: &Batch<'_>,
     ) {
         // A leaving node may not stay long enough. Without an answer the sender turns to another.
-        let is_taken = cx.is_staying()
-            && (batch.id == Batch::NO_ACK || hops.receive(cx, Kind::Batches, sender, batch.id));
-        if !is_taken {
+        if !cx.is_staying() || !hops.receive(cx, Kind::Batches, sender, batch.id) {
             return;
         }
         if let Some(range) = batch.range {

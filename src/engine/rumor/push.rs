@@ -12,7 +12,6 @@ use crate::engine::rumor::policy::RUMOR_HEAD_BYTES;
 use crate::engine::sync::{self, SharedEncoding};
 use crate::model::{LifeId, RingRange};
 use crate::wire::frame::{Announcement, FRAGMENTED_MAX, FragmentNack, Frame, kind};
-use crate::wire::packet::VERSION_FRAGMENTS;
 
 /// Maximum size in bytes of a segment that is sent in fragments.
 pub(super) const SEGMENT_MAX: usize = FRAGMENTED_MAX - RUMOR_HEAD_BYTES;
@@ -64,7 +63,7 @@ pub(super) fn accepts_fragments(cx: &Context, peer: LifeId, span: Span) -> bool 
         flight.is_some_and(|flight| flight.until > cx.now && flight.to >= span.to);
     let buffered = cx.pushes.buffered(cx.now, peer);
     let fits = span.bytes <= SEGMENT_MAX && buffered + span.bytes <= DATAGRAM_BURST_MAX;
-    fits && !is_transferring && member.claim.versions.1 >= VERSION_FRAGMENTS
+    fits && !is_transferring
 }
 
 /// Sends the body of a `RUMOR` in fragments. Returns whether it did.

@@ -10,7 +10,8 @@
 //!
 //! Moments with different peers are not enough either. If A and B both republish a value, and
 //! neither has the other's copy yet, this node matches B's view of A and A's view of B without it.
-//! So a round also waits for the entries that the first peer held.
+//! So a round also waits for the entries that the first peer held. If this node never lists their
+//! member, because another peer reports it dead, the rounds start again.
 
 use crate::collections::hash::{HashMap, HashSet};
 use crate::engine::context::Context;
@@ -125,8 +126,16 @@ impl CatchUp {
         // A faulty peer could otherwise multiply the list by repeating rows.
         self.pending.sort_unstable();
         self.pending.dedup();
-        let is_unreached = |(life, goal): (&LifeId, &u64)| held(*life).is_some_and(|at| at < *goal);
-        if !self.pending.is_empty() || self.goals.iter().any(is_unreached) {
+        if !self.pending.is_empty() {
+            return false;
+        }
+        // After a partition, each side lists its own holder of a value and has the other one as
+        // dead. This node could match each side's view of the other holder, and receive no copy.
+        if self.goals.keys().any(|life| held(*life).is_none()) {
+            *self = CatchUp::default();
+            return false;
+        }
+        if self.goals.iter().any(|(life, goal)| held(*life) < Some(*goal)) {
             return false;
         }
         self.goals.clear();
@@ -160,6 +169,18 @@ mod tests {
         assert!(!progress.add(&ahead(1), |_| Some(5)));
         assert!(!progress.add(&ahead(2), |_| Some(5)));
         assert!(progress.add(&ahead(2), |life| Some(if life == LifeId(1) { 9 } else { 5 })));
+    }
+
+    #[test]
+    fn peers_that_disagree_about_who_is_present_complete_no_round() {
+        let mut progress = CatchUp::default();
+        let lists =
+            |life| Coverage { goals: vec![(LifeId(life), 9)], ..coverage(0, u64::MAX, &[life]) };
+        for holder in [1, 2, 1, 2, 1, 2] {
+            assert!(!progress.add(&lists(holder), |_| None));
+        }
+        let results = [1, 2, 1, 2].map(|holder| progress.add(&lists(holder), |_| Some(9)));
+        assert_eq!(results, [false, false, false, true]);
     }
 
     #[test]

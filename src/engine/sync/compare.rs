@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use crate::collections::hash::HashSet;
 use crate::engine::address::unproven::Stage;
-use crate::engine::address::unreached;
 use crate::engine::context::Context;
 use crate::engine::effects::Effect;
 use crate::engine::link::paths::watch::Sent;
@@ -170,7 +169,6 @@ impl Plan {
 /// Notes what a row states about an owner: a claim about this node, its floor, its last number.
 fn note_owner_state(cx: &mut Context, sender: LifeId, row: &DigestRow) {
     if row.nonce == cx.me() {
-        unreached::on_own_row(cx, sender, row);
         refute::refute(cx, row.incarnation, row.status);
         cx.effects.push(Effect::RecordSeen(sender, row.incarnation));
         if row.status == MemberStatus::Left {

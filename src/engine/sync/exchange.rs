@@ -19,6 +19,7 @@ use crate::collections::hash::HashSet;
 use crate::engine::context::Context;
 use crate::engine::effects::{Effect, Equality};
 use crate::engine::link::outbox::Target;
+use crate::engine::members::member::Member;
 use crate::engine::members::peer::Request;
 use crate::engine::members::role::Relation;
 use crate::engine::membership::follow;
@@ -116,7 +117,7 @@ impl Sync {
         }
         let head = cx.members.changes.head();
         let has_differed = std::mem::replace(&mut self.exchange.has_differed, false);
-        let is_behind = |m: &crate::engine::members::member::Member| m.peer.contact().proven < head;
+        let is_behind = |m: &Member| m.peer.contact().proven < head;
         let is_busy = !cx.pace.may_compare_more(cx.now) || ranges::is_changing(cx);
         if !cx.settings.rumors || has_differed && !is_busy {
             let fanout = cx.settings.gossip_fanout;
@@ -172,8 +173,10 @@ impl Sync {
     pub(crate) fn on_bootstrap(&mut self, cx: &mut Context) {
         if cx.is_active() && self.is_bootstrapping(cx) {
             cx.timers.set(Timer::Bootstrap, cx.now + BOOTSTRAP_INTERVAL);
+            // A peer that still owes an answer may be paused, and would waste the round.
+            let has_answered = |member: &Member| member.peer.contact().request.is_none();
             if !ranges::is_changing(cx)
-                && let Some(peer) = cx.members.pick_peers(&mut cx.rng, 1, |_| true).pop()
+                && let Some(peer) = cx.members.pick_peers(&mut cx.rng, 1, has_answered).pop()
             {
                 self.request(cx, peer);
             }

@@ -219,7 +219,6 @@ impl Sync {
             }
             return;
         }
-        stalls::on_announced(cx, sender, to);
         self.requests.on_transfer_begin(cx, sender, owner, to);
         if to == 0 {
             // If the last datagrams get lost, nothing else requests them soon.
@@ -257,11 +256,7 @@ impl Sync {
 
     /// Whether this node is an observer that may lack journals of departed members.
     pub(super) fn awaits_journals(&self, cx: &Context) -> bool {
-        // A server of an older release stops its offers even if a transfer is still in progress.
-        let is_departed = |owner| cx.members.get(owner).is_some_and(|m| !m.is_present());
-        cx.members.role().follows_server()
-            && (!self.offers.is_completed_by(follow::server(cx))
-                || self.requests.arriving(cx).any(is_departed))
+        cx.members.role().follows_server() && !self.offers.is_completed_by(follow::server(cx))
     }
 
     /// Notes a gap below the entries of a rumor.

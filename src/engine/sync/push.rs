@@ -1,5 +1,5 @@
 //! Transfers that a rumor starts without a request. They use the same frames, window and failure
-//! handling as requested transfers, so members of every release accept them.
+//! handling as requested transfers.
 
 use std::sync::OnceLock;
 

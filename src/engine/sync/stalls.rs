@@ -9,7 +9,6 @@ use crate::engine::context::Context;
 use crate::engine::effects::Effect;
 use crate::engine::link::outbox::Target;
 use crate::engine::link::paths::watch::Finding;
-use crate::error::Status;
 use crate::model::LifeId;
 use crate::wire::frame::{DigestRow, Frame, Purpose};
 
@@ -59,27 +58,7 @@ pub(super) fn query(cx: &mut Context) {
 
 /// Notifies a peer that a message of it is arriving. A proxy hides that from the peer's system.
 pub(super) fn report_arriving(cx: &mut Context, sender: LifeId) {
-    cx.outbox.paths.watch.on_received(sender);
     if let Some(to) = cx.members.target(sender) {
         cx.send(to, &Frame::TransferBegin(LifeId::NONE, 0));
     }
-}
-
-/// Handles the notice of a transfer up to the number `to`. Warns the host if a sender never notices
-/// that its streams do not arrive. Older members never do.
-pub(super) fn on_announced(cx: &mut Context, sender: LifeId, to: u64) {
-    if to == 0 {
-        return cx.outbox.paths.watch.on_received(sender);
-    }
-    let is_in_vain = cx.outbox.paths.watch.on_announced(cx.now, sender);
-    let Some(claim) = cx.members.claim(sender).filter(|_| is_in_vain) else { return };
-    let (name, address) = (claim.label(), claim.address);
-    let port = cx.members.local().claim.address.port();
-    cx.warn("proxy", Status::Timeout, || {
-        format!(
-            "member {name} at {address} keeps sending entries over TCP, but none arrive: a proxy, \
-             such as a service mesh sidecar, is probably dropping them. Exclude port {port} from \
-             the proxy, or upgrade that member so that it falls back to datagrams"
-        )
-    });
 }

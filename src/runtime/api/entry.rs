@@ -1,7 +1,6 @@
 //! Entries in the Rust API.
 
 use std::fmt;
-use std::ops::Deref;
 use std::time::Duration;
 
 use crate::model::MemberStatus;
@@ -110,16 +109,6 @@ impl Entry {
     /// in between become one event. 1 for an entry that was read.
     pub fn changes(&self) -> u64 {
         self.changes
-    }
-}
-
-// Released programs read the fields `entry`, `status` and `read_at`.
-#[doc(hidden)]
-impl Deref for Entry {
-    type Target = EntryView;
-
-    fn deref(&self) -> &EntryView {
-        &self.view
     }
 }
 

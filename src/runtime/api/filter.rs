@@ -97,26 +97,12 @@ impl fmt::Debug for EventKinds {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[must_use]
 pub struct Filter {
-    /// Kinds of event, as a mask of [`kind`](crate::kind). The default has none.
-    pub what: u32,
-    /// See [`Filter::member()`].
-    pub member: Option<String>,
-    /// See [`Filter::key()`].
-    pub key: Option<String>,
-    /// `key` is a prefix; see [`Filter::prefix()`].
-    pub prefix: bool,
-    /// See [`Filter::initial()`].
-    pub initial: bool,
-    /// See [`Filter::no_self()`].
-    pub no_self: bool,
-    /// Public only because `..Filter::default()` needs access to all fields.
-    #[doc(hidden)]
-    pub rest: Rest,
-}
-
-/// The parts of a filter that only its methods set.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Rest {
+    kinds: u32,
+    member: Option<String>,
+    key: Option<String>,
+    prefix: bool,
+    initial: bool,
+    no_self: bool,
     positions: BTreeMap<String, u64>,
     subject: hub::Subject,
     view: bool,
@@ -125,7 +111,7 @@ pub struct Rest {
 impl Filter {
     /// Receives the events of these kinds, about all members and keys.
     pub fn new(kinds: EventKinds) -> Filter {
-        Filter { what: kinds.0, ..Filter::default() }
+        Filter { kinds: kinds.0, ..Filter::default() }
     }
 
     /// Receives all events of entries.
@@ -157,7 +143,7 @@ impl Filter {
     /// ```
     pub fn merged(key: impl Into<String>, merge: Merge) -> Filter {
         let mut filter = Filter::new(EventKinds(kind::MERGED)).key(key).initial();
-        filter.rest.subject = hub::Subject::Merged(merge);
+        filter.subject = hub::Subject::Merged(merge);
         filter
     }
 
@@ -165,21 +151,21 @@ impl Filter {
     /// [`Filter::prefix()`], [`Filter::initial()`] and [`Filter::view()`] apply.
     pub fn shared() -> Filter {
         let mut filter = Filter::entries();
-        filter.rest.subject = hub::Subject::Shared;
+        filter.subject = hub::Subject::Shared;
         filter
     }
 
     /// Receives [`Event::Owners`](crate::Event::Owners) when the owners of any key may have
     /// changed, and once at the start if the node is synced. Only the tag of `options` counts.
     pub fn owners(options: &OwnerOptions) -> Filter {
-        let rest = Rest { subject: hub::Subject::Owners, ..Rest::default() };
-        Filter { what: kind::OWNERS, key: options.tag.clone(), rest, ..Filter::default() }
+        let (subject, key) = (hub::Subject::Owners, options.tag.clone());
+        Filter { kinds: kind::OWNERS, key, subject, ..Filter::default() }
     }
 
     /// Continues a member's journals behind the entry at `position`: the
     /// [sequence number](crate::Entry::seq) of the last entry that was handled.
     pub fn after(mut self, member: impl Into<String>, position: u64) -> Filter {
-        self.rest.positions.insert(member.into(), position);
+        self.positions.insert(member.into(), position);
         self
     }
 
@@ -219,7 +205,7 @@ impl Filter {
     /// Implies [`Filter::initial()`], and both changed and deleted entries. A deleted entry has the
     /// last value that was delivered. [`View`](crate::View) is built on it.
     pub fn view(mut self) -> Filter {
-        self.rest.view = true;
+        self.view = true;
         self
     }
 
@@ -230,8 +216,8 @@ impl Filter {
     }
 
     pub(in crate::runtime) fn into_raw(self) -> hub::Filter {
-        let Filter { what: kinds, member, key, prefix, initial, no_self, rest } = self;
-        let Rest { positions, subject, view } = rest;
+        let Filter { kinds, member, key, prefix, initial, no_self, positions, subject, view } =
+            self;
         hub::Filter {
             subject,
             kinds,

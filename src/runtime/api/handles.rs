@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use crate::runtime::api::holders::Holders;
 use crate::runtime::api::loops::Loops;
 use crate::runtime::task::node_core::Shared;
 
@@ -9,11 +10,12 @@ use crate::runtime::task::node_core::Shared;
 pub(in crate::runtime) struct Handles {
     pub(in crate::runtime) shared: Arc<Shared>,
     pub(super) loops: Loops,
+    pub(super) holders: Holders,
 }
 
 impl Handles {
     pub(super) fn new(shared: Arc<Shared>) -> Handles {
-        Handles { shared, loops: Loops::default() }
+        Handles { shared, loops: Loops::default(), holders: Holders::default() }
     }
 }
 

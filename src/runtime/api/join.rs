@@ -3,7 +3,6 @@
 use std::time::Duration;
 
 use crate::config::Config;
-use crate::config::defaults::JOIN_LEVEL;
 use crate::error::{Error, Result, Status};
 use crate::runtime::api::event::Event;
 use crate::runtime::api::filter::{EventKinds, Filter};
@@ -16,8 +15,8 @@ pub(crate) const JOIN_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// Joining.
 impl Node {
-    /// Opens a node with [`defaults`](Config::defaults()) at level 2 and the `CLUSTER_GOSSIP_*`
-    /// variables, and waits until it is synced with the cluster `name`.
+    /// Opens a node with the `CLUSTER_GOSSIP_*` variables, and waits until it is synced with the
+    /// cluster `name`.
     ///
     /// The log goes to `tracing`. Without a subscriber, warnings go to standard error.
     ///
@@ -40,7 +39,7 @@ impl Node {
     /// # Errors
     /// Those of [`Node::join`].
     pub fn join_with(name: &str, settings: &Config) -> Result<Node> {
-        let mut config = Config::new().defaults(JOIN_LEVEL);
+        let mut config = Config::new();
         config.read_env()?;
         config.merge(settings)?;
         let node = Node::open(&config.cluster(name))?;

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use crate::error::{Result, Status};
 use crate::model::LeaderOptions;
+use crate::runtime::api::loops::Caller;
 use crate::runtime::api::member::Member;
 use crate::runtime::api::node::{Node, next_subscription};
 use crate::runtime::api::turn::in_turn;
@@ -15,7 +16,10 @@ use crate::runtime::host::clock;
 use crate::store::goal::Goal;
 use crate::store::leaders::{self, leader_of};
 
-/// This node as a candidate under one name. Dropping it resigns at once, so stop the work first.
+/// This node as a candidate in one election: a leader job whose terms you take one by one.
+///
+/// The work counts as running from [`Candidate::lead`] until its next call, or until the candidate
+/// is dropped. Dropping it resigns at once, so stop the work first.
 ///
 /// ```
 /// # use cluster_gossip::{Config, LeaderOptions, Node};
@@ -101,8 +105,9 @@ impl Candidate {
     /// `Timeout`: the message says who leads, or what is missing. `BadSetting`: the node has found
     /// a candidate with other options when it was synced. `Left`, `Banned`, `Failed`, `Closed`.
     pub fn lead(&self, timeout: Option<Duration>) -> Result<Lead<'_>> {
-        let (term, _) = self.node.wait_watch_explained(&self.watch, false, timeout)?;
-        Ok(Lead { candidate: self, term })
+        let seat = self.watch.seat()?;
+        self.node.note_holder(seat, Caller::thread());
+        self.lead_of(self.node.next_term(seat, timeout, true)?)
     }
 
     /// [`Candidate::lead`] without blocking the thread.
@@ -110,8 +115,14 @@ impl Candidate {
     /// # Errors
     /// Those of [`Candidate::lead`] but `Timeout`.
     pub async fn lead_async(&self) -> Result<Lead<'_>> {
-        let (term, _) = in_turn(self.node.wait_watch_async(&self.watch, false)).await?;
-        Ok(Lead { candidate: self, term })
+        let seat = self.watch.seat()?;
+        let holder = poll_fn(|context| Poll::Ready(Caller::task(context.waker()))).await;
+        self.node.note_holder(seat, holder);
+        self.lead_of(in_turn(self.node.next_term_async(seat)).await?)
+    }
+
+    fn lead_of(&self, term: Option<u64>) -> Result<Lead<'_>> {
+        Ok(Lead { candidate: self, term: term.ok_or(Status::Left)? })
     }
 }
 

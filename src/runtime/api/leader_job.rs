@@ -38,8 +38,8 @@ impl Node {
     /// ```no_run
     /// # use cluster_gossip::{Config, Error, JobOptions, Node};
     /// # use std::time::Duration;
-    /// # let node = Node::open(&Config::new())?;
-    /// node.run_as_leader("cron", JobOptions::new().retry(), |lead| {
+    /// # let node = Node::open(&Config::new().cluster("shop"))?;
+    /// node.run_as_leader("cron", JobOptions::new(), |lead| {
     ///     while !lead.wait_end(Some(Duration::from_secs(1))) {
     ///         println!("working in term {}", lead.term());
     ///     }
@@ -123,7 +123,7 @@ impl LeaderJob {
     /// The loop of [`Node::run_as_leader`]. The job is over when this returns.
     ///
     /// # Errors
-    /// The error of `work`, unless the job has [`JobOptions::retry()`] or the term was already
+    /// The error of `work`, if the job has [`JobOptions::no_retry()`] and the term was not already
     /// lost. Every such error is logged. Those of [`LeaderJob::next_term`].
     pub fn run<E: From<Error> + Display>(
         &self,

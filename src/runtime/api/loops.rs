@@ -30,8 +30,8 @@ impl Caller {
         Caller { task: Some(waker.data().addr()), ..Caller::thread() }
     }
 
-    /// Whether this reader can return to its listener while `leaver` waits.
-    fn can_continue_during(&self, leaver: &Caller) -> bool {
+    /// Whether this caller can go on while `leaver` waits.
+    pub(super) fn can_continue_during(&self, leaver: &Caller) -> bool {
         match (self.task, leaver.task) {
             (Some(own), Some(other)) => own != other,
             _ => self.thread.strong_count() > 0 && !self.thread.ptr_eq(&leaver.thread),

@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 use std::fmt;
 use std::net::SocketAddr;
-use std::ops::Deref;
 use std::time::Duration;
 
 use crate::model::{JoinStage, MemberStatus, SealMode};
@@ -67,8 +66,7 @@ impl Member {
         self.read_at.since(self.view.since)
     }
 
-    /// Whether the member has received the cluster's state. Always true for members of releases
-    /// that do not report it.
+    /// Whether the member has received the cluster's state.
     pub fn is_synced(&self) -> bool {
         self.view.stage == JoinStage::Synced
     }
@@ -91,16 +89,6 @@ impl Member {
     /// Whether this member is the node that returned it.
     pub fn is_self(&self) -> bool {
         self.view.is_self
-    }
-}
-
-// Released programs read fields such as `address`, `status` and `tags`.
-#[doc(hidden)]
-impl Deref for Member {
-    type Target = MemberView;
-
-    fn deref(&self) -> &MemberView {
-        &self.view
     }
 }
 

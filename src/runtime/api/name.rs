@@ -1,5 +1,6 @@
 //! The name of the cluster at an address, for tools that know nothing but the address.
 
+use std::collections::BTreeSet;
 use std::io;
 use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr, UdpSocket};
 use std::time::Duration;
@@ -16,6 +17,10 @@ use crate::wire::packet::{self, ANY_CLUSTER, Head};
 
 /// Pause after which the request is repeated, because datagrams get lost.
 const REPEAT_INTERVAL: Duration = Duration::from_millis(200);
+
+/// Time after the first answer in which the other ports may answer too. The members of one host get
+/// the request together, so they differ only by their scheduling.
+const SPREAD: Duration = Duration::from_millis(25);
 
 /// Bytes of the request besides its head. The answer is no larger than the request, and the name of
 /// a cluster has at most 255 bytes.
@@ -37,8 +42,15 @@ const PADDING: usize = 300;
 /// ```
 ///
 /// # Errors
-/// `InvalidArgument`: the address cannot be looked up. `NoResources`: there is no socket.
+/// `InvalidArgument`: the address cannot be looked up, or several clusters answer there.
+/// `NoResources`: there is no socket.
 pub fn cluster_name(address: &str, timeout: Duration) -> Result<Option<String>> {
+    only_name(address, cluster_names(address, timeout)?)
+}
+
+/// The names of all clusters that answer at `address`. For the CLI.
+#[doc(hidden)]
+pub fn cluster_names(address: &str, timeout: Duration) -> Result<BTreeSet<String>> {
     let addresses = addresses(address).map_err(|why| Error::new(Status::InvalidArgument, why))?;
     let until = clock::now() + timeout;
     let (v4, v6) = addresses.into_iter().partition::<Vec<_>, _>(SocketAddr::is_ipv4);
@@ -55,13 +67,25 @@ pub fn cluster_name(address: &str, timeout: Duration) -> Result<Option<String>> 
             all.iter().for_each(|to| drop(socket.send_to(&request, to)));
         }
         let round = (clock::now() + REPEAT_INTERVAL).min(until);
-        for (_, socket) in &open {
-            if let Some(name) = answer(socket, round.since(clock::now())) {
-                return Ok(Some(name));
+        for (all, socket) in &open {
+            let Some(first) = answer(socket, round.since(clock::now())) else { continue };
+            let (mut names, end) = (BTreeSet::from([first]), clock::now() + SPREAD);
+            while all.len() > 1 && clock::now() < end {
+                names.extend(answer(socket, end.since(clock::now())));
             }
+            return Ok(names);
         }
     }
-    Ok(None)
+    Ok(BTreeSet::new())
+}
+
+fn only_name(address: &str, mut names: BTreeSet<String>) -> Result<Option<String>> {
+    if names.len() > 1 {
+        let names: Vec<String> = names.iter().map(|name| shown(name)).collect();
+        let text = format!("several clusters run at {}: {}", shown(address), names.join(", "));
+        return Err(Error::new(Status::InvalidArgument, text));
+    }
+    Ok(names.pop_first())
 }
 
 /// The addresses of a seed. The search has a thread of its own, because the caller's may be part of

@@ -57,9 +57,8 @@ pub(super) fn families(readings: impl Iterator<Item = Reading>) -> Vec<Series> {
     for Reading { metric, place } in readings {
         match place {
             Place::Own => all.push(Series::flat(metric)),
-            Place::AlsoInSeconds(name) => {
-                let seconds = Series::gauge(name, metric.help, metric.value as f64 / 1e6);
-                all.extend([Series::flat(metric), seconds]);
+            Place::InSeconds(name) => {
+                all.push(Series::gauge(name, metric.help, metric.value as f64 / 1e6));
             }
             Place::In(family, value) => {
                 let series =

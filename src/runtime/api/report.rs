@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 use std::fmt::{self, Write};
 
-use crate::config::defaults::Behavior;
 use crate::config::table::ROWS;
 use crate::config::value_of;
 use crate::engine::{Engine, Times};
@@ -11,7 +10,6 @@ use crate::error::Result;
 use crate::model::metric::{Place, Reading};
 use crate::model::{Histogram, MemberStatus, Metric, NodeState};
 use crate::runtime::api::app_metrics::AppMetrics;
-use crate::runtime::api::metric_aliases;
 use crate::runtime::api::prometheus::{self, Series};
 use crate::runtime::task::node_core::Shared;
 use crate::store::services::ServiceEndpoint;
@@ -24,7 +22,7 @@ use crate::store::services::ServiceEndpoint;
 /// # let node = Node::open(&Config::new().bind("127.0.0.1:0"))?;
 /// let metrics = node.metrics()?;
 /// assert_eq!(metrics.get("members_present"), Some(1));
-/// assert!(metrics.to_string().contains("cluster_gossip_members{status=\"alive\"} 1"));
+/// assert!(metrics.to_string().contains("cluster_gossip_members{status=\"alive\",worker="));
 /// # Ok::<(), cluster_gossip::Error>(())
 /// ```
 #[derive(Clone, Debug)]
@@ -44,7 +42,7 @@ pub struct Metrics {
     queue_ages: Histogram,
     app: AppMetrics,
     /// The value of the label that tells the workers of a host apart.
-    worker: Option<u16>,
+    worker: u16,
 }
 
 impl Metrics {
@@ -78,7 +76,6 @@ impl Metrics {
         ]);
         let app = AppMetrics::read(&shared.store);
         all.extend(app.readings());
-        metric_aliases::add(&mut all);
         let settings = shared.store.settings();
         Ok(Metrics {
             member: shared.member.clone(),
@@ -93,7 +90,7 @@ impl Metrics {
             times,
             queue_ages: shared.store.hub.queue_ages(),
             app,
-            worker: settings.has(Behavior::WorkerLabel).then(|| shared.local.port()),
+            worker: shared.local.port(),
         })
     }
 
@@ -168,9 +165,7 @@ impl Metrics {
             all.extend(prometheus::histogram(name, help, times));
         }
         all.extend(self.app.series());
-        if let Some(port) = self.worker {
-            all = all.into_iter().map(|series| series.with("worker", port)).collect();
-        }
+        all = all.into_iter().map(|series| series.with("worker", self.worker)).collect();
         all
     }
 }

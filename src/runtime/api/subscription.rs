@@ -50,11 +50,6 @@ impl Subscription {
         ended
     }
 
-    /// Like dropping it, but with the result.
-    pub(in crate::runtime) fn end_nowait(mut self) -> Result<()> {
-        self.id.take().map_or(Ok(()), |id| unsubscribe_nowait(&self.shared, id))
-    }
-
     /// Lets the subscription run until the node is closed.
     pub fn detach(mut self) {
         self.id = None;
@@ -76,6 +71,14 @@ impl Drop for Subscription {
 impl fmt::Debug for Subscription {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Subscription").field("id", &self.id).finish_non_exhaustive()
+    }
+}
+
+#[cfg(feature = "capi")]
+impl crate::runtime::api::node::Node {
+    /// Ends a subscription of the C API. With `waits`, waits until its callback was dropped.
+    pub(crate) fn end_subscription(&self, id: u64, waits: bool) -> Result<()> {
+        if waits { unsubscribe(self.shared(), id) } else { unsubscribe_nowait(self.shared(), id) }
     }
 }
 

@@ -3,9 +3,9 @@
 
 use std::fmt::Display;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
+use std::sync::Arc;
 use std::time::Duration;
 
-use crate::config::defaults::Behavior;
 use crate::error::{Error, Result, Status};
 use crate::model::JobOptions;
 use crate::runtime::api::loops::Caller;
@@ -21,14 +21,13 @@ impl Node {
     pub(crate) fn watch_job(&self, id: u64, name: &str, mut options: JobOptions) -> Result<Watch> {
         options.watchdog.take_if(|timeout| timeout.is_zero());
         options.election = options.election.normalized();
-        options.retry |= self.store()?.settings().has(Behavior::JobRetry) && !options.no_retry;
         self.watch_seat(Seat::for_job(id, name, options), options.election)
     }
 
     /// Runs `work` in each term, until the job is over or a failure ends it.
     pub(crate) fn run_job<E: From<Error> + Display>(
         &self,
-        seat: &Seat,
+        seat: &Arc<Seat>,
         mut work: impl FnMut(u64) -> std::result::Result<(), E>,
     ) -> std::result::Result<(), E> {
         while let Some(term) = self.next_term(seat, None, false)? {
@@ -80,12 +79,16 @@ impl Node {
     /// error of a timeout names what is missing only with `explains`.
     pub(crate) fn next_term(
         &self,
-        seat: &Seat,
+        seat: &Arc<Seat>,
         timeout: Option<Duration>,
         explains: bool,
     ) -> Result<Option<u64>> {
         self.shared().check_process()?;
         self.finish_work(seat, None);
+        // An event loop polls on any thread, so only a blocking wait shows where the work runs.
+        if timeout != Some(Duration::ZERO) {
+            self.note_holder(seat, Caller::thread());
+        }
         self.shared().signals.wait(timeout, || self.take_term(seat)).unwrap_or_else(|| {
             seat.outcome_of(if explains { self.explain_seat(seat) } else { Status::Timeout.into() })
         })
@@ -129,6 +132,9 @@ impl Node {
         // Clients must not call a node that is only waiting for its jobs.
         if let Ok(store) = self.store() {
             store.withdraw_services(clock::now());
+        }
+        if timeout != Some(Duration::ZERO) {
+            self.release_terms(&Caller::thread());
         }
         let is_idle = || !self.store().is_ok_and(|store| store.stop_jobs());
         // Leases are not renewed while a worker thread waits.

@@ -114,7 +114,7 @@ impl View {
         mut callback: impl FnMut(ViewChange) + Send + 'static,
     ) -> Result<Subscription> {
         let all = if self.is_shared { Filter::shared() } else { EventKinds::ENTRY_CHANGED.into() };
-        let filter = Filter { prefix: self.is_prefix, ..all.key(&self.key).view() };
+        let filter = if self.is_prefix { all.prefix(&self.key) } else { all.key(&self.key) }.view();
         self.node
             .on_raw(filter, move |raw| ViewChange::new(raw).into_iter().for_each(&mut callback))
     }

@@ -176,7 +176,8 @@ impl Node {
         name: &str,
         options: LeaderOptions,
     ) -> Result<Watch> {
-        self.watch_seat(Seat::new(id, name), options.normalized())
+        let options = options.normalized();
+        self.watch_seat(Seat::for_candidate(id, name, options), options)
     }
 
     pub(super) fn watch_seat(&self, seat: Seat, options: LeaderOptions) -> Result<Watch> {

@@ -59,6 +59,8 @@ pub(crate) struct AddressPolicy {
     uses_beacons: bool,
     /// Number of checks in a row that have found a fault of the settings.
     faults: u32,
+    /// Number of present members at the last call of [`AddressPolicy::has_new_audience`].
+    present: usize,
 }
 
 /// Where the address comes from.
@@ -155,6 +157,7 @@ impl AddressPolicy {
             bound_to_loopback: None,
             uses_beacons: false,
             faults: 0,
+            present: 0,
         }
     }
 
@@ -272,6 +275,13 @@ impl AddressPolicy {
         chosen.quality = Quality::Route;
         self.address.set_ip(ip);
         Some(Decision::Move(self.address, format!("{by} cannot reach {before}")))
+    }
+
+    /// Whether the members have changed while the node advertises loopback because of its seeds. A
+    /// check cannot wait then: a short command would leave before other hosts can answer it.
+    pub(crate) fn has_new_audience(&mut self, members: &Members) -> bool {
+        matches!(&self.source, Source::Host(chosen) if chosen.quality == Quality::Local)
+            && std::mem::replace(&mut self.present, members.present()) != self.present
     }
 
     /// Checks whether the address is still the right one, and whether other hosts can reach it.
@@ -559,7 +569,7 @@ fn bind(ip: IpAddr) -> io::Result<(FdGuard, UdpSocket)> {
 
 /// Whether this host has an address. Always true where the system lets sockets bind to foreign
 /// addresses.
-fn is_here(ip: IpAddr) -> bool {
+pub(super) fn is_here(ip: IpAddr) -> bool {
     match bind(ip) {
         Ok((_guard, _socket)) => true,
         // Other errors do not concern the address.

@@ -17,6 +17,7 @@ mod other_port;
 pub(crate) mod own_ports;
 pub(crate) mod port_label;
 pub(crate) mod probe;
+pub(crate) mod reach;
 mod refusal;
 mod reports;
 pub(crate) mod resolve;

@@ -16,6 +16,7 @@ use crate::runtime::host::clock;
 use crate::runtime::host::panics::caught;
 use crate::runtime::host::worker::{Cause, Task};
 use crate::runtime::net::inbox::Input;
+use crate::runtime::net::reach::LoopbackCheck;
 use crate::runtime::net::tasks::Tasks;
 use crate::runtime::net::udp::Udp;
 use crate::runtime::task::node_core::{Core, DRAIN, Shared};
@@ -54,10 +55,11 @@ pub(crate) struct Driver {
     pub udp: Arc<Udp>,
     pub tasks: Arc<Tasks>,
     pub inbox: mpsc::Receiver<Input>,
+    pub loopback: Option<LoopbackCheck>,
 }
 
 impl Task for Driver {
-    /// Ends the task when the node is closed, and after a panic.
+    /// Ends the task when the node is closed or has failed.
     fn turn(&mut self, cause: Cause) -> Option<Time> {
         caught(|| self.drive(cause)).unwrap_or_else(|panic| {
             let _ = caught(|| self.shared.fail(&format!("the node's task has died: {panic}")));
@@ -66,7 +68,7 @@ impl Task for Driver {
     }
 
     fn end(self: Box<Self>) {
-        let Driver { shared, udp, tasks, inbox } = *self;
+        let Driver { shared, udp, tasks, inbox, .. } = *self;
         if shared.keeper.detect_loss() {
             // The keeper ends the node. This task would close numbers that may name other files.
             return std::mem::forget((udp, tasks));
@@ -119,6 +121,11 @@ impl Driver {
         if self.shared.is_closing() {
             self.shared.depart();
             return self.shared.next_flush_turn().map(|turn| turn.min(next));
+        }
+        let members = &self.shared.store.members;
+        if let Some(why) = self.loopback.as_mut().and_then(|check| check.fault(members)) {
+            self.shared.fail(&why);
+            return None;
         }
         if cause.is_called && !self.shared.store.is_frozen() && self.tasks.reap() {
             panic!("one of its stream or DNS tasks panicked");
@@ -177,6 +184,10 @@ impl Driver {
                 more = true;
                 break;
             }
+        }
+        if core.address.has_new_audience(&store.members) {
+            core.handle(store, now, Input::CheckAddress);
+            more |= core.drain(store, now, DRAIN);
         }
         debug_assert!(more || !core.engine.has_output(), "outputs must not wait for an input");
         if more || self.udp.has_reports() {

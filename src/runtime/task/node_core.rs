@@ -239,8 +239,8 @@ pub(crate) struct Shared {
     is_unfinished_work_reported: AtomicBool,
     /// The log has the line about closing.
     is_close_logged: AtomicBool,
-    /// Set when the task has died.
-    failed: AtomicBool,
+    /// Why the task has ended early.
+    failure: OnceLock<String>,
     task_ended: AtomicBool,
     events_ended: AtomicBool,
     lease: Mutex<Lease>,
@@ -277,7 +277,7 @@ impl Shared {
             is_loss_reported: AtomicBool::new(false),
             is_unfinished_work_reported: AtomicBool::new(false),
             is_close_logged: AtomicBool::new(false),
-            failed: AtomicBool::new(false),
+            failure: OnceLock::new(),
             task_ended: AtomicBool::new(false),
             events_ended: AtomicBool::new(false),
             lease: Mutex::new(Lease { pool: Some(pool), closers: 0 }),
@@ -302,8 +302,8 @@ impl Shared {
         if self.phase.load(Ordering::Acquire) != OPEN {
             return Err(node_closed());
         }
-        if self.failed.load(Ordering::Acquire) {
-            return Err(Status::Failed.into());
+        if let Some(why) = self.failure.get() {
+            return Err(Error::new(Status::Failed, format!("this node has failed: {why}")));
         }
         Ok(())
     }
@@ -389,9 +389,9 @@ impl Shared {
         self.store.log(level, TARGET, text);
     }
 
-    /// Notes that the task has died, so that later calls fail. The node must still be closed.
+    /// Notes that the task cannot go on, so that later calls fail. The node must still be closed.
     pub(crate) fn fail(&self, why: &str) {
-        self.failed.store(true, Ordering::SeqCst);
+        self.failure.get_or_init(|| why.to_owned());
         self.store.refuse_writes(Some(Status::Failed));
         self.store.set_state(NodeState::Failed, why);
         self.log(Level::Error, || why.to_owned());
@@ -433,7 +433,7 @@ impl Shared {
         let mut guard = self.core.lock();
         let Some(core) = guard.as_mut() else { return };
         let is_closed = self.is_closing() && !self.is_dropped.load(Ordering::SeqCst);
-        if self.failed.load(Ordering::SeqCst) || self.store.messages.reception.is_closed() {
+        if self.failure.get().is_some() || self.store.messages.reception.is_closed() {
             return;
         }
         if !is_closed {
@@ -558,7 +558,7 @@ impl Shared {
     /// Starts the last write of the state file, if the node has one.
     pub(crate) fn remember(&self) -> Option<Job<bool>> {
         let mut guard = self.core.lock();
-        let core = guard.as_mut().filter(|_| !self.failed.load(Ordering::SeqCst))?;
+        let core = guard.as_mut().filter(|_| self.failure.get().is_none())?;
         let (file, state) = (core.state_file.clone()?, core.engine.remembered()?);
         Some(file.write(self.store.clone(), state, true))
     }

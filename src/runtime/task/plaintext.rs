@@ -27,8 +27,7 @@ pub(super) async fn announce(store: Arc<Store>, bound: SocketAddr) {
     if store.settings().needs_plaintext_notice() {
         let text = format!(
             "this node accepts plaintext at {bound}, so anyone who can reach that port can read \
-             and write the cluster's data. Set the same secret (CLUSTER_GOSSIP_SECRET) on all \
-             members, or set seal=off if you trust the network"
+             and write the cluster's data. Set seal=require once all members have the keys"
         );
         store.warn("plaintext", Level::Warn, Status::BadSetting, TARGET, &text);
         print_if_unread(store, text).await;

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use crate::error::{Result, Status, shown};
+use crate::error::{Error, Result, Status, shown};
 use crate::model::event::{Level, leadership};
 use crate::store::Store;
 use crate::store::leaders::{Seat, TARGET, leader_of};
@@ -15,7 +15,9 @@ impl Store {
         let (why_over, is_beaten) = (self.why_over(), self.is_beaten(now, seat));
         let mut state = seat.state.lock();
         if state.work.is_over() {
-            return Some(Ok(None));
+            // A candidate's caller expects a term or an error.
+            let stopped = || Error::new(Status::Left, "this node has stopped campaigning");
+            return Some(if state.work.is_candidate { Err(stopped()) } else { Ok(None) });
         }
         if let Some(error) = state.tenure.clone().err().or(why_over) {
             drop(state);
@@ -102,12 +104,18 @@ impl Store {
         }
     }
 
-    /// Stops all jobs. Returns whether the work of any is still running.
+    /// Stops all jobs. Returns whether any work is still running that the node must wait for.
     pub(crate) fn stop_jobs(&self) -> bool {
-        let mut jobs = self.all_seats();
-        jobs.retain(|seat| seat.is_job());
-        jobs.iter().for_each(|seat| self.stop_job(seat));
-        jobs.iter().any(|seat| seat.state.lock().work.is_job_running())
+        for seat in self.all_seats() {
+            seat.state.lock().work.is_node_stopping = true;
+            self.stop_job(&seat);
+        }
+        self.awaits_jobs()
+    }
+
+    /// Whether work that [`Store::stop_jobs`] has cancelled is still running.
+    pub(super) fn awaits_jobs(&self) -> bool {
+        self.all_seats().iter().any(|seat| seat.state.lock().work.is_awaited())
     }
 
     /// Warns of each job whose work has used up its time to stop.
@@ -119,7 +127,7 @@ impl Store {
             }
             time => format!("{} s", time.as_secs()),
         };
-        for seat in self.all_seats().iter().filter(|it| it.state.lock().work.is_job_running()) {
+        for seat in self.all_seats().iter().filter(|it| it.state.lock().work.is_awaited()) {
             let text = format!(
                 "the work for {} did not stop within {limit}, so it may \
                  overlap with the next leader; make it stop sooner, or raise leave_timeout",
@@ -127,12 +135,6 @@ impl Store {
             );
             self.warn_of_unfinished_work("leader_overrun", text);
         }
-    }
-
-    /// Makes the departure of this node keep the leases of plain candidates. A job needs no such
-    /// mark, because it knows whether its work runs.
-    pub(crate) fn abandon_leases(&self) {
-        self.all_seats().iter().filter(|seat| !seat.is_job()).for_each(|s| s.set_abandoned(true));
     }
 
     /// Reports overruns, ends backoffs, and wakes the callers whose attempt to acquire a lease has

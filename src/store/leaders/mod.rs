@@ -77,14 +77,16 @@ impl SeatState {
 }
 
 impl Seat {
-    /// A seat that does not lead.
-    pub fn new(id: u64, name: &str) -> Seat {
-        Seat::with_work(id, name, Work::new(None))
+    /// A seat whose terms the application takes one by one.
+    pub fn for_candidate(id: u64, name: &str, options: LeaderOptions) -> Seat {
+        let mut work = Work::new(JobOptions::from(options).no_retry());
+        work.is_candidate = true;
+        Seat::with_work(id, name, work)
     }
 
     /// A seat that holds its lease only while the work of a job runs.
     pub fn for_job(id: u64, name: &str, options: JobOptions) -> Seat {
-        Seat::with_work(id, name, Work::new(Some(options)))
+        Seat::with_work(id, name, Work::new(options))
     }
 
     /// A seat whose work runs when a slot is due, for at most `timeout`.
@@ -94,8 +96,7 @@ impl Seat {
         schedule: Schedule,
         timeout: Option<Duration>,
     ) -> Seat {
-        let mut work =
-            Work::new(Some(JobOptions { watchdog: timeout, ..JobOptions::new().retry() }));
+        let mut work = Work::new(JobOptions { watchdog: timeout, ..JobOptions::new() });
         work.is_scheduled = true;
         Seat {
             scheduler: Some(Box::new(Scheduler::new(schedule))),
@@ -138,7 +139,18 @@ impl Seat {
 
     /// Whether this is a repeating job, which waits for a ban to be lifted instead of failing.
     pub fn outlasts_bans(&self) -> bool {
-        self.state.lock().work.job.is_some_and(|job| !job.once)
+        let work = &self.state.lock().work;
+        !work.is_candidate && !work.is_once()
+    }
+
+    /// Whether this is a try-acquire.
+    pub(crate) fn is_once(&self) -> bool {
+        self.state.lock().work.is_once()
+    }
+
+    /// Keeps a leaving node from waiting for the running work. Its lease then runs out.
+    pub(crate) fn stop_awaiting_work(&self) {
+        self.state.lock().work.is_leaver = true;
     }
 
     pub(crate) fn retries(&self) -> bool {
@@ -149,14 +161,14 @@ impl Seat {
         self.state.lock().work.failed_term
     }
 
-    pub(crate) fn is_job(&self) -> bool {
-        self.state.lock().work.job.is_some()
+    pub(crate) fn is_candidate(&self) -> bool {
+        self.state.lock().work.is_candidate
     }
 
     /// The result of a wait for a term that ends with `error`. A shutdown is a job's normal end.
     pub(crate) fn outcome_of(&self, error: Error) -> Result<Option<u64>> {
         let is_shutdown = matches!(error.status(), Status::Left | Status::Closed);
-        if is_shutdown && self.is_job() { Ok(None) } else { Err(error) }
+        if is_shutdown && !self.is_candidate() { Ok(None) } else { Err(error) }
     }
 
     /// Restarts the watchdog, if the work of `term` is still running.
@@ -196,7 +208,7 @@ pub struct Candidate {
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Rivalry {
     /// Number of candidates on the side of a leader that sees another leader, and otherwise 0.
-    /// `None` with a quorum, and from older releases.
+    /// `None` with a quorum.
     pub side: Option<u32>,
     /// A term that the leader must exceed.
     pub highest_term: u64,
@@ -289,7 +301,11 @@ impl Store {
 
     /// Tracks a seat until [`Store::end_seat`].
     pub(crate) fn add_seat(&self, seat: Arc<Seat>, lease: Duration) {
-        seat.state.lock().work.lease = lease;
+        // Otherwise a loop around a candidate would win new terms while the node waits to leave.
+        let is_stopping = self.awaits_jobs();
+        let mut state = seat.state.lock();
+        (state.work.lease, state.work.is_stopped) = (lease, state.work.is_stopped || is_stopping);
+        drop(state);
         self.job_failures.forget_ended(&seat.name);
         self.seats.lock().push(seat);
     }

@@ -76,13 +76,19 @@ struct Running {
 /// The work of one candidacy. Methods take the term that the engine holds as `held`.
 #[derive(Debug, Default)]
 pub(super) struct Work {
-    /// `None` for a plain candidate, which keeps its lease until it resigns.
-    pub job: Option<JobOptions>,
+    pub job: JobOptions,
+    /// The application takes the terms one by one. It keeps the lease between two runs, and gets an
+    /// error where a repeating job would end or wait.
+    pub is_candidate: bool,
     pub lease: Duration,
     /// The job was told to stop for good.
     pub is_stopped: bool,
+    /// It was told so because the node is about to leave.
+    pub is_node_stopping: bool,
     /// The candidacy ends without a sign that the work has stopped.
     pub is_abandoned: bool,
+    /// Leaving does not wait for the running work, because that work is what leaves.
+    pub is_leaver: bool,
     pub history: History,
     /// The last term in which a job with the retry option failed or hung, or 0.
     pub failed_term: u64,
@@ -101,7 +107,7 @@ pub(super) struct Work {
 }
 
 impl Work {
-    pub(super) fn new(job: Option<JobOptions>) -> Work {
+    pub(super) fn new(job: JobOptions) -> Work {
         Work { job, ..Work::default() }
     }
 
@@ -118,7 +124,7 @@ impl Work {
             };
         };
         let is_in_use = self.running_term() == held;
-        if self.job.is_some() && !is_in_use {
+        if !is_in_use {
             if !self.may_use(term) {
                 return Intent::Release;
             }
@@ -149,7 +155,7 @@ impl Work {
 
     /// The time within which the application must make progress, and what it means if it does not.
     fn watchdog(&self) -> Option<(Duration, &'static str)> {
-        let timeout = self.job.and_then(|job| job.watchdog);
+        let timeout = self.job.watchdog;
         match (self.is_scheduled, self.running) {
             (false, _) => {
                 timeout.zip(Some("its work reported no progress within the watchdog timeout"))
@@ -213,11 +219,11 @@ impl Work {
     }
 
     pub(super) fn is_once(&self) -> bool {
-        self.job.is_some_and(|job| job.once)
+        self.job.once
     }
 
     pub(super) fn retries(&self) -> bool {
-        self.job.is_some_and(|job| job.retry && !job.once)
+        self.job.retry && !self.job.once
     }
 
     pub(super) fn running_term(&self) -> Option<u64> {
@@ -225,7 +231,12 @@ impl Work {
     }
 
     pub(super) fn is_job_running(&self) -> bool {
-        self.job.is_some() && self.running.is_some()
+        self.running.is_some()
+    }
+
+    /// Whether a leaving node waits for the work.
+    pub(super) fn is_awaited(&self) -> bool {
+        self.is_node_stopping && self.is_job_running() && !self.is_leaver
     }
 
     pub(super) fn is_overrunning(&self) -> bool {
@@ -240,6 +251,7 @@ impl Work {
             ended_at: Time::NEVER,
             is_overrun_reported: false,
         });
+        self.is_leaver = false;
         self.progress = Some((term, now));
         self.slot = self.attempt.as_ref().map(|attempt| attempt.slot);
     }
@@ -262,7 +274,7 @@ impl Work {
             Failure::Scheduled
         } else if self.is_stopped {
             Failure::WhileStopping
-        } else if self.job.is_none_or(|job| job.once) {
+        } else if self.is_candidate || self.job.once {
             Failure::OnlyTerm
         } else if self.retries() && !self.is_scheduled {
             self.failed_term = self.running_term().unwrap_or(self.failed_term);
@@ -276,7 +288,7 @@ impl Work {
 
     /// Records that a job's work has returned. Returns whether to warn of short runs.
     pub(super) fn record_return(&mut self, now: Time, held: Option<u64>) -> bool {
-        let Some(run) = self.running.filter(|run| self.job.is_some() && !run.has_failed) else {
+        let Some(run) = self.running.filter(|run| !self.is_candidate && !run.has_failed) else {
             return false;
         };
         let leads = held == Some(run.term) && self.may_continue(run.term);
@@ -293,9 +305,9 @@ impl Work {
     /// Notes that no work runs. Returns whether that changes the intent.
     pub(super) fn finish(&mut self) -> bool {
         let term = self.running.take().map(|running| running.term);
-        let keeps_term =
-            self.attempt.as_ref().is_some_and(|it| it.outcome == Some(Outcome::Succeeded));
-        if self.job.is_some() && !keeps_term {
+        let keeps_term = self.is_candidate
+            || self.attempt.as_ref().is_some_and(|it| it.outcome == Some(Outcome::Succeeded));
+        if !keeps_term {
             self.finished = term.or(self.finished);
         }
         self.stalled.take().or(term).is_some()
@@ -330,7 +342,7 @@ mod tests {
 
     #[test]
     fn stopped_job_renews_its_lease_until_the_work_returns() {
-        let mut work = Work::new(Some(JobOptions::new()));
+        let mut work = Work::new(JobOptions::new());
         work.start(at(0), 7);
         work.is_stopped = true;
         assert!(!work.may_use(7));
@@ -342,7 +354,7 @@ mod tests {
 
     #[test]
     fn retried_job_releases_its_lease_and_abstains_during_the_backoff() {
-        let mut work = Work::new(Some(JobOptions::new().retry()));
+        let mut work = Work::new(JobOptions::new());
         work.start(at(0), 7);
         assert_eq!(work.fail(at(0), false), Failure::Retried(SECOND));
         assert_eq!(work.intent(at(0), Some(7)), LEAD);
@@ -358,7 +370,7 @@ mod tests {
     }
 
     fn scheduled(options: JobOptions) -> Work {
-        Work { is_scheduled: true, ..Work::new(Some(options.retry())) }
+        Work { is_scheduled: true, ..Work::new(options) }
     }
 
     fn outcome(work: &mut Work, held: Option<u64>) -> Option<Outcome> {
@@ -411,7 +423,7 @@ mod tests {
 
     #[test]
     fn try_acquire_is_never_retried() {
-        let mut work = Work::new(Some(JobOptions::new().retry().once()));
+        let mut work = Work::new(JobOptions::new().once());
         work.start(at(0), 7);
         assert_eq!(work.fail(at(0), false), Failure::OnlyTerm);
         assert!(!work.retries());
@@ -419,7 +431,7 @@ mod tests {
 
     #[test]
     fn only_progress_in_the_current_term_defers_the_watchdog() {
-        let mut work = Work::new(Some(JobOptions::new().watchdog(SECOND)));
+        let mut work = Work::new(JobOptions::new().watchdog(SECOND));
         work.start(at(0), 7);
         work.report_progress(at(500), 7);
         work.report_progress(at(900), 6);
@@ -429,7 +441,7 @@ mod tests {
 
     #[test]
     fn watchdog_ends_a_term_that_the_application_never_takes() {
-        let mut work = Work::new(Some(JobOptions::new().watchdog(SECOND)));
+        let mut work = Work::new(JobOptions::new().watchdog(SECOND));
         assert_eq!(work.intent(at(5000), Some(7)), Intent::Lead { until: at(6000) });
         assert!(matches!(work.intent(at(6000), Some(7)), Intent::Abstain(_)));
         assert!(matches!(work.intent(at(9000), None), Intent::Abstain(_)));
@@ -439,7 +451,7 @@ mod tests {
 
     #[test]
     fn overrun_is_reported_once_after_the_grace_period() {
-        let mut work = Work::new(None);
+        let mut work = Work::new(JobOptions::new());
         work.start(at(0), 7);
         assert_eq!(work.take_overrun(at(5000), Some(7), SECOND), None);
         assert_eq!(work.take_overrun(at(6000), None, SECOND), None);

@@ -36,7 +36,7 @@ impl Store {
         members
     }
 
-    /// Like [`Store::is_delivered`], for these members only. At level 2 of the defaults, it also
+    /// Like [`Store::is_delivered`], for these members only. It also
     /// skips a member that has fallen behind.
     pub fn is_ordered(&self, ticket: u64, audience: &[LifeId]) -> bool {
         self.messages.buffer.receipts.is_ordered(ticket, audience) || self.is_sent(ticket)

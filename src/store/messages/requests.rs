@@ -346,7 +346,7 @@ impl Store {
         };
         match status {
             ReplyStatus::Ok => Ok(view),
-            ReplyStatus::Failed => Err(Error::request_failed(text("failed"))),
+            ReplyStatus::Failed => Err(Error::new(Status::RequestFailed, text("failed"))),
             ReplyStatus::Refused => Err(Error::new(Status::NotFound, text("refused"))),
             ReplyStatus::Departed | ReplyStatus::Silent => {
                 Err(Error::new(Status::Timeout, text("did not answer")))

@@ -263,7 +263,7 @@ impl Store {
     /// members does not, because one lost host would delay the replies of the others.
     fn waits_in_grace(&self, to: To<'_>) -> bool {
         // A default grace must not delay a failure that the caller relies on.
-        let is_chosen = !self.settings().has_implied_grace();
+        let is_chosen = self.settings().is_message_grace_explicit;
         to.is_with_grace() || is_chosen && !to.is_broadcast()
     }
 

@@ -18,7 +18,7 @@ use crate::wire::shared::{Head, Writer};
 /// Bytes that a version counts besides its key, value and type URL: about those of its head.
 pub(super) const OVERHEAD: usize = 64;
 
-/// The stamp of a default. Every release gives a real write or deletion a higher one.
+/// The stamp of a default. A real write or deletion has a higher one.
 pub(super) const DEFAULT_STAMP: u64 = 0;
 
 /// The type URL of a placeholder. A real tombstone has none.

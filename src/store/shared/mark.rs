@@ -12,7 +12,7 @@ use crate::wire::value::{self, Plain};
 const DOUBTS: i64 = 1;
 const HAS_ORPHANS: i64 = 2;
 
-/// The bits above the flags have the age of the history in ms, plus 1. Older members write 0 there.
+/// The bits above the flags have the age of the history in ms, plus 1.
 const AGE_SHIFT: u32 = 8;
 
 /// What an heir states.
@@ -22,16 +22,15 @@ pub(crate) struct Mark {
     pub doubts: bool,
     /// It may hold versions that no entry carries, so a newcomer that equals it still lacks them.
     pub has_orphans: bool,
-    /// Since when it and the members that it has synced from have seen all deletions. Older members
-    /// do not state it.
-    pub history: Option<Time>,
+    /// Since when it and the members that it has synced from have seen all deletions.
+    pub history: Time,
 }
 
 impl Mark {
     /// Type URL and value of the entry.
     pub(crate) fn encode(self, now: Time) -> (&'static str, Vec<u8>) {
         let flags = i64::from(self.doubts) * DOUBTS + i64::from(self.has_orphans) * HAS_ORPHANS;
-        let age = self.history.map_or(0, |since| now.millis_since(since) as i64 + 1);
+        let age = now.millis_since(self.history) as i64 + 1;
         value::encode(Plain::Int(age << AGE_SHIFT | flags))
     }
 }
@@ -41,8 +40,8 @@ fn read(entry: &Entry) -> Mark {
         Plain::Int(flags) => flags,
         _ => 0,
     };
-    let age = u64::try_from((flags >> AGE_SHIFT) - 1).ok().map(Duration::from_millis);
-    let history = age.map(|age| entry.head().written().back(age));
+    let age = u64::try_from((flags >> AGE_SHIFT) - 1).unwrap_or(0);
+    let history = entry.head().written().back(Duration::from_millis(age));
     Mark { doubts: flags & DOUBTS != 0, has_orphans: flags & HAS_ORPHANS != 0, history }
 }
 

@@ -17,14 +17,6 @@ impl Join {
         Ok(Join { token: r.u64()?, record: Record::read(r)? })
     }
 
-    /// The newcomer in a body whose token has 32 bits. The release that sends these states version
-    /// 1 in its packets too, so only this layout shows that its frames differ.
-    pub fn of_former_format(body: &[u8]) -> Option<Record> {
-        let mut r = Reader::new(body);
-        r.u32().ok()?;
-        Record::read(&mut r).ok().filter(|_| r.is_empty())
-    }
-
     pub(super) fn put(&self, out: &mut Vec<u8>) {
         out.extend_from_slice(&self.token.to_le_bytes());
         self.record.put(out);

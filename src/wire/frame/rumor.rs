@@ -197,7 +197,7 @@ impl<'a> Segments<'a> {
 /// Body of `BATCH`: fresh entries of one or more owners.
 #[derive(Clone, Debug)]
 pub struct Batch<'a> {
-    /// Chosen by the sender. The `BATCH_ACK` and a repeat have the same. See [`Batch::NO_ACK`].
+    /// Chosen by the sender. The `BATCH_ACK` and a repeat have the same.
     pub id: u32,
     /// The range that the receiver passes it on in. `None`: the receiver collects the entries of
     /// the sender for a batch to all members.
@@ -207,9 +207,6 @@ pub struct Batch<'a> {
 }
 
 impl<'a> Batch<'a> {
-    /// The id of a batch that is neither acknowledged nor repeated. Only older members send it.
-    pub const NO_ACK: u32 = 0;
-
     /// The body for segments that are encoded already.
     pub fn encode(id: u32, range: Option<RingRange>, segments: &[u8]) -> Vec<u8> {
         let mut out = Vec::with_capacity(21 + segments.len());

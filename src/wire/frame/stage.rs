@@ -1,9 +1,8 @@
 //! The stage of a member in its record, and the frame with which unsynced members agree to
 //! bootstrap a cluster.
 //!
-//! The stage travels in two tags, because older members pass tags on but drop appended fields, and
-//! because `cluster.weight=0` keeps them from assigning keys to the member. The decoder removes
-//! both tags again, so no application of this release sees them.
+//! The stage travels in two tags, the second of which is `cluster.weight=0`. The decoder requires
+//! both, and removes them again, so that no application sees them.
 
 use super::{Decoded, Malformed, Put, Reader};
 use crate::model::{JoinStage, TAGS_MAX, Tags, WEIGHT_TAG};
@@ -78,8 +77,7 @@ impl BootstrapVote {
         let all = [Search::Expecting, Search::Waiting, Search::Exhausted, Search::TimedOut];
         let search = *all.get(usize::from(r.u8()?)).ok_or(Malformed)?;
         let peers = r.varint()?;
-        let (stamp, is_decision) =
-            if r.is_empty() { (0, false) } else { (r.varint()?, r.u8()? != 0) };
+        let (stamp, is_decision) = (r.varint()?, r.u8()? != 0);
         Ok(BootstrapVote { search, peers, stamp, is_decision })
     }
 

@@ -20,8 +20,7 @@ BACKPLANE = os.getenv("CHAT_BACKPLANE", "")
 OPTIONS = {
     # Jobs do not wait for their messages, so that their exit has to deliver them.
     "": {"ordered": sys.argv[1] == "serve"},
-    "recipe": {"defaults": 2, "cluster": "chat", "secret": os.getenv("SECRET_KEY")},
-    "ordered": {"ordered": True},
+    "recipe": {"cluster": "chat", "secret": os.getenv("SECRET_KEY")},
 }
 if BACKPLANE in OPTIONS:
     BACKEND = "cluster_gossip.channels.GossipChannelLayer"

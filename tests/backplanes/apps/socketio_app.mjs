@@ -9,9 +9,9 @@ const isRedis = backplane.startsWith("redis:");
 let publisher;
 
 async function chooseAdapter(options) {
-  const settings = { defaults: 2, cluster: "chat", secret: process.env.SECRET_KEY };
+  const settings = { cluster: "chat", secret: process.env.SECRET_KEY };
   if (backplane === "recipe") return createAdapter({ ...settings, ...options });
-  if (!isRedis) return createAdapter(options.writeOnly ? options : { ordered: true, ...options });
+  if (!isRedis) return createAdapter(options);
   const { createClient } = await import("@redis/client");
   const redis = await import("@socket.io/redis-adapter");
   const connect = () => createClient({ url: backplane }).on("error", console.error).connect();

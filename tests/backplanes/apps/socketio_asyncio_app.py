@@ -14,11 +14,11 @@ from cluster_gossip.socketio import AsyncGossipManager
 
 BACKPLANE = os.getenv("CHAT_BACKPLANE", "")
 SERVER_OPTIONS: dict[str, dict[str, Any]] = {
-    "": {"ordered": True},
-    "recipe": {"defaults": 2, "cluster": "chat", "secret": os.getenv("SECRET_KEY")},
-    "ordered": {"ordered": True},
+    "": {},
+    "recipe": {"cluster": "chat", "secret": os.getenv("SECRET_KEY")},
 }
-JOB_OPTIONS = {**SERVER_OPTIONS, "": {}, "ordered": {"ordered": True, "require_peer": True}}
+# Jobs do not wait for their messages, so that their exit has to deliver them.
+JOB_OPTIONS = {**SERVER_OPTIONS, "": {"ordered": False}}
 
 
 def create_manager(*, write_only: bool = False) -> socketio.AsyncManager:
@@ -127,7 +127,7 @@ else:
     listener.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
     print(listener.getsockname()[1], flush=True)
     hooks = {}
-    if BACKPLANE in ("recipe", "ordered"):
+    if BACKPLANE == "recipe":
         hooks = {"on_startup": server.manager.get_node, "on_shutdown": backplanes.aclose}
     application = socketio.ASGIApp(server, **hooks)
     uvicorn.Server(uvicorn.Config(application, log_level="warning")).run([listener])

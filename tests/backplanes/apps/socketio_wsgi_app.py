@@ -19,9 +19,7 @@ from gunicorn.app.base import BaseApplication
 
 server = socketio.Server(
     async_mode=MODE,
-    client_manager=GossipManager(
-        ordered=True, on_gap=lambda: server.emit("said", "gap", ignore_queue=True)
-    ),
+    client_manager=GossipManager(on_gap=lambda: server.emit("said", "gap", ignore_queue=True)),
 )
 server.on("connect", lambda sid, environ, auth: server.enter_room(sid, "all"))
 server.on("join", server.enter_room)
@@ -47,12 +45,13 @@ class Gunicorn(BaseApplication):
         return socketio.WSGIApp(server)
 
 
+# Jobs do not wait for their messages, so that their exit has to deliver them.
 if sys.argv[1] == "publish":
-    manager = GossipManager(write_only=True)
+    manager = GossipManager(write_only=True, ordered=False)
     for number in range(int(sys.argv[3])):
         manager.emit("said", str(number), room=sys.argv[2])
 elif sys.argv[1] == "fail":
-    manager = GossipManager(write_only=True)
+    manager = GossipManager(write_only=True, ordered=False)
     for number in range(100):
         manager.emit("said", f"{number} {os.urandom(50_000).hex()}")
     raise RuntimeError("the job has failed")

@@ -408,13 +408,15 @@ COMMANDS = {
     "append": lambda node, key, kind, text, keep: put(node, key, kind, text, keep=keep),
     "journal": journal,
     "journal_delete": lambda node, key: check(
-        lib.gossip_journal_delete(node, key, len(key), *WITH_MESSAGE)
+        lib.gossip_journal_delete_seq(node, key, len(key), ffi.NULL, *WITH_MESSAGE)
     ),
     "follow": follow,
     "set": put,
     "set_ttl": put,
     "set_same": set_same,
-    "delete": lambda node, key: check(lib.gossip_delete_with(node, key, len(key), *WITH_MESSAGE)),
+    "delete": lambda node, key: check(
+        lib.gossip_delete_seq(node, key, len(key), ffi.NULL, *WITH_MESSAGE)
+    ),
     "get": get,
     "count": count,
     "reconfigure": lambda node, name, value: check(

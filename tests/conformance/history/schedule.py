@@ -28,6 +28,7 @@ OBSERVER_HOSTS = range(MEMBERS + 2, MEMBERS + 4)
 # machine do no harm, because no check assumes that a running member is seen as alive.
 SETTINGS = {
     "cluster": "history",
+    "seal": "off",
     "profile": "local",
     "suspicion_silent": "1s",
     "suspicion_stalled": "1s",

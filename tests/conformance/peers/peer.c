@@ -620,7 +620,7 @@ static gossip_status lead(gossip_node node, const word *name, size_t quorum)
                                                message, sizeof message);
     /* The lease may run out between the wait and the reading. */
     while (status == GOSSIP_OK && left_ms == 0) {
-        status = gossip_watch_wait(candidacy, 0, -1, NULL, message, sizeof message);
+        status = gossip_term_wait(candidacy, 0, -1, &term, message, sizeof message);
         if (status == GOSSIP_OK) status = gossip_leads(candidacy, &term, &left_ms);
     }
     return status;
@@ -684,7 +684,8 @@ static gossip_status run(const word *words, int words_count)
         return put(node, &words[0], &words[1], &words[2], 0, 0, NULL, (size_t)atol(words[3].text));
     if (IS("journal")) return journal(node, words[0].text, &words[1]);
     if (IS("journal_delete"))
-        return gossip_journal_delete(node, words[0].text, words[0].len, message, sizeof message);
+        return gossip_journal_delete_seq(node, words[0].text, words[0].len, NULL, message,
+                                         sizeof message);
     if (IS("follow")) return follow(node, words);
     if (IS("set_same")) return set_same(node, words);
     if (IS("delete")) return gossip_delete(node, words[0].text, words[0].len);

@@ -52,6 +52,7 @@ class Cluster:
         hosts = lab.hosts[:size]
         self.settings = {
             "bind": f"0.0.0.0:{PORT}",
+            "seal": "off",
             "seeds": ",".join(f"{lab.address(host)}:{PORT}" for host in hosts),
             "roster_timeout": f"{TIMEOUT_SECONDS}s",
             **settings,

@@ -88,6 +88,7 @@ class Lab(Network):
         self.settings = {
             "cluster": name,
             "bind": f"0.0.0.0:{PORT}",
+            "seal": "off",
             "log_level": "info",
             **settings,
         }

@@ -86,7 +86,7 @@ def first_roll_out() -> Lab:
 
 def own_addresses() -> Lab:
     """The only seed is the node itself, at an address from which its host does not send."""
-    with Lab("own", 2, bootstrap_timeout="0", seal="off") as lab:
+    with Lab("own", 2, bootstrap_timeout="0") as lab:
         lab.namespace(2).ip("addr add 10.0.0.102/24 dev eth0")
         for host, address in ((1, "127.0.1.1"), (2, "10.0.0.102")):
             with lab.step(f"the node knows itself at {address}"):

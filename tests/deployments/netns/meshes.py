@@ -38,7 +38,7 @@ def warnings(peers: list[Peer]) -> list[str]:
 def dropping_proxies() -> Lab:
     """Each of several senders has a proxy that loses streams in a way of its own."""
     modes = ["close", "http", "reset", "drop", "deaf", "stall"]
-    with Lab("dropping", 2 * len(modes), seal="off") as lab:
+    with Lab("dropping", 2 * len(modes)) as lab:
         pairs = []
         for i, mode in enumerate(modes):
             change = add_proxy(lab, 2 * i + 1, mode)
@@ -67,7 +67,7 @@ def dropping_proxies() -> Lab:
 
 def slow_proxy() -> Lab:
     """A proxy takes all bytes at once, and passes them on slowly."""
-    with Lab("slowproxy", 2, seal="off") as lab:
+    with Lab("slowproxy", 2) as lab:
         add_proxy(lab, 1, "slow")
         peers = lab.open_all()
         with lab.step("a value arrives on a stream, once, and nobody is warned"):

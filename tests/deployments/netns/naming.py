@@ -28,7 +28,7 @@ def silence(lab: Lab) -> None:
 
 def refusal(lab: Lab, host: int, *settings: str) -> str:
     """The error of a node that cannot open."""
-    with lab.start(host, [PEER, *settings]) as node:
+    with lab.start(host, [PEER, f"cluster={lab.name}", "seal=off", *settings]) as node:
         assert node.finish() != 0, f"a node opens with {settings}"
         return node.log()
 
@@ -190,7 +190,7 @@ def loopback_name() -> Lab:
 
 DESCRIBE = """
 import sys, time, cluster_gossip
-node = cluster_gossip.Node(registry=sys.argv[1], defaults=sys.argv[2], bind=sys.argv[3], seal="off")
+node = cluster_gossip.Node(registry=sys.argv[1], bind=sys.argv[2], seal="off")
 node.on_change(lambda it: print(it.text, flush=True), kinds=cluster_gossip.Kind.WARNING)
 while "  listed" not in node.describe():
     time.sleep(0.05)
@@ -208,18 +208,17 @@ def registry_names() -> Lab:
         hosts.write_text(f"127.0.1.1 h1.test\n{lab.address(3)} shop.test\n")
         members.write_text("h1.test\nh2.test\n")
 
-        def shows(registry: str, level: int, *parts: str) -> None:
+        def shows(registry: str, *parts: str) -> None:
             output = BUILD / "registrynames.output"
             output.write_text("")
             mount = ["unshare", "--mount", "sh", "-ec", 'mount --bind "$0" /etc/hosts; exec "$@"']
-            program = [sys.executable, "-c", DESCRIBE, registry, str(level), lab.address(1)]
+            program = [sys.executable, "-c", DESCRIBE, registry, lab.address(1)]
             with lab.start(1, [*mount, hosts, *program], stdout=output):
                 for part in parts:
                     until(part, lambda part=part: part in output.read_text())
 
-        shows(f"file+{members}", 1, f"listed {lab.address(1)}: member", "TTL 77 s")
-        shows("shop.test", 1, f"listed {lab.address(2)}:", "this node uses DNS")
-        shows("shop.test", 2, f"listed {lab.address(3)}:", "this node uses /etc/hosts")
+        shows(f"file+{members}", f"listed {lab.address(1)}: member", "TTL 77 s")
+        shows("shop.test", f"listed {lab.address(3)}:", "this node uses /etc/hosts")
         return lab
 
 

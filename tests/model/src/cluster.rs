@@ -7,8 +7,7 @@
 //! fenced counts as terminated, and a node that wins without a voter majority knows all
 //! participants.
 //!
-//! A node of an older release exits without delegating, ignores delegations, and never rolls back.
-//! Every node of the model can act like that, so the safety check includes mixed-version clusters.
+//! Every node may also exit without delegating, miss a delegation, and never roll back.
 
 use std::slice;
 use std::time::Duration;
@@ -270,7 +269,7 @@ impl Scenario {
         let permit = node.listing.permit(cluster.now);
         let mut evidence = Evidence {
             may_bootstrap: true,
-            bars_recovery: !permit.may_recover(self.lease(at)),
+            bars_recovery: !permit.has_reached_all(self.lease(at)),
             needs_all: permit.role == Role::Unanimous,
             ..Evidence::default()
         };

@@ -38,7 +38,7 @@ impl Listing {
         Listing::Omitted { terminated_at: now + lease, notices_at: now + 2 * lease }
     }
 
-    /// What the engine allows the node. Level 1 allows the most.
+    /// What the engine allows the node. A current answer allows the most.
     pub fn permit(self, now: Time) -> Permit {
         let (standing, has_silence) = match self {
             Listing::Listed | Listing::Relisted { .. } => (Standing::Listed, true),
@@ -47,7 +47,6 @@ impl Listing {
         };
         permit(Situation {
             standing,
-            is_strict: false,
             is_current: true,
             is_polling: true,
             has_silence,

@@ -81,7 +81,7 @@ func Stand(role Role) {
 	for host := 1; host < role.Hosts; host++ {
 		seeds += "," + Address(host)
 	}
-	settings := []string{"bind=" + Address(role.Host), seeds}
+	settings := []string{"bind=" + Address(role.Host), seeds, "seal=off"}
 	if !role.HasRandomID {
 		settings = append(settings, fmt.Sprint("id=host-", role.Host))
 	}

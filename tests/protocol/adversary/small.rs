@@ -53,7 +53,10 @@ fn rare_frames() -> Coverage {
 
     let voter = world.start("voter", &[strict], |_| ());
     world.stand(voter, "task", LeaderOptions::new().auto_quorum()).unwrap();
-    world.run(SECOND);
+    assert!(world.run_until(10 * SECOND, SECOND, |world| {
+        let voters = world.nodes[voter].engine.voters("task");
+        voters.is_some_and(|voters| voters.contains(world.nodes[voter].nonce))
+    }));
     world.leave(voter);
 
     let mut apps = Messengers::default();

@@ -1,18 +1,14 @@
 //! Handoff: shared values, journals and bans outlive a member that leaves or dies.
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use cluster_gossip::config::settings::Settings;
-use cluster_gossip::engine::Outcome;
+use cluster_gossip::model::MemberStatus;
 use cluster_gossip::model::event::{Level, kind};
 use cluster_gossip::model::keys::key;
-use cluster_gossip::model::{Held, Holders, MemberStatus};
 use cluster_gossip::store::SetRequest;
-use cluster_gossip::wire::frame::{DigestRow, Frame, Purpose, Statement};
 use gossip_sim::checks::journals::JOURNAL;
 use gossip_sim::checks::shared::{read, write};
-use gossip_sim::faults::forge::{Forger, raw, record_of};
 use gossip_sim::run::{MS, SECOND, all_hold, at_rest, cluster, converge, seeds};
 use gossip_sim::world::{Latency, Network, World};
 
@@ -381,50 +377,6 @@ fn expiring_values_do_not_delay_a_join() {
             world.kill(new);
         }
         assert_eq!(world.violations, [""; 0], "seed {seed}");
-    }
-}
-
-/// Answers as member 1 would in a release without shared values: it holds all entries of member 0,
-/// but publishes no mark and ignores `READABLE_QUERY`.
-fn acknowledge_as_older_member(world: &mut World) {
-    let row = |node: usize| DigestRow {
-        nonce: world.nodes[node].nonce,
-        incarnation: record_of(world, node).incarnation,
-        status: if world.nodes[node].leaving { MemberStatus::Left } else { MemberStatus::Alive },
-        held: Held { watermark: world.nodes[node].store.last_seq(), above: Vec::new() },
-        floor: 0,
-        reset: None,
-        part: None,
-        asked: false,
-    };
-    let statement = Frame::Statement(Statement::of_rows(Purpose::Inform, vec![row(0), row(1)]));
-    Forger::member(world, 1).send(world, 0, &[raw(&statement)]);
-}
-
-#[test]
-fn write_that_only_older_members_hold_gives_a_warning() {
-    for (is_older, leaves) in [(true, false), (true, true), (false, false), (false, true)] {
-        let mut world = settled(0, 2, |_| ());
-        if is_older {
-            world.pause(1, 10 * SECOND);
-        }
-        let (seq, outcome) = (share(&mut world, 0, "k", 10), Outcome::default());
-        let watch = Arc::clone(&outcome);
-        world
-            .call(0, |engine, now| engine.add_delivery(now, 1, (seq, Holders::All), watch))
-            .unwrap();
-        for step in 0..12 {
-            if is_older && world.nodes[0].running() {
-                acknowledge_as_older_member(&mut world);
-            }
-            world.run(100 * MS);
-            if leaves && step == 0 {
-                world.leave(0);
-            }
-        }
-        assert_eq!(outcome.get(), Some(&None));
-        let warned = warnings(&world, 0).concat();
-        assert_eq!(warned.contains("no other member will keep"), is_older, "{leaves}: {warned}");
     }
 }
 

@@ -170,7 +170,6 @@ fn rollout_behind_a_partition_gives_no_second_leader() {
 fn leader_of_two_voters_hands_over_while_a_listed_host_is_silent() {
     for seed in seeds(4) {
         let mut world = World::new(seed, Network::default());
-        world.base.defaults = 2;
         (0..3).for_each(|_| _ = start(&mut world));
         world.run(20 * SECOND);
         world.partition(&[the_leader(seed, &world)]);
@@ -254,7 +253,9 @@ fn majority_of_new_pods_behind_a_partition_starts_no_second_election() {
         world.stand(new, NAME, options()).unwrap();
         world.run(LONG);
         assert!(world.nodes[new].store.is_synced());
-        assert_eq!(the_leader(seed, &world), 0);
+        // The agent is silent, and without answers the leader cannot tell that it is still listed.
+        assert_eq!(world.leaders(NAME).len(), usize::from(has_dns), "seed {seed}");
+        assert!(world.nodes[new].leads(world.now, NAME).is_none(), "seed {seed}");
         world.dns.down = false;
         world.lose_host(0);
         succession(seed, &mut world, 0);
@@ -342,6 +343,18 @@ fn omit_briefly(world: &mut World, node: usize) {
     omit(world, node);
     world.run(world.registry.ttl + SECOND);
     list_again(world, node);
+}
+
+/// One lookup in seven fails, and the answers live for only 2 s.
+#[test]
+fn leader_outlasts_failed_lookups_while_a_listed_host_is_silent() {
+    for seed in seeds(3) {
+        let mut world = deployment(seed, 3);
+        world.registry.removal_delay = 100 * LONG;
+        world.lose_host(2);
+        let has_stopped = |w: &World| w.nodes[0].leads(w.now, NAME).is_none();
+        assert!(!world.run_until(300 * SECOND, 100 * MS, has_stopped), "seed {seed}");
+    }
 }
 
 #[test]

@@ -50,7 +50,7 @@ impl Cluster {
         self.hosts.spawn(&mut self.world, start, |_| ())
     }
 
-    /// Starts a process that has the entry but no roster, as one of an older release.
+    /// Starts a process that has the entry but no roster.
     fn guest(&mut self) -> usize {
         let node = self.world.spawn(self.start(&[0]), |_| ());
         self.world.set(node, KEY, b"", None);

@@ -34,9 +34,10 @@ fn equal_views_publish_equal_topology_hash() {
     let after = hashes(&world);
     assert_eq!(after.len(), 9);
     assert!(after.windows(2).all(|w| w[0] == w[1]) && after[0] != before[0]);
-    // Reserved keys are returned only if the prefix names them: a topology and a version each.
+    // Reserved keys are returned only if the prefix names them: a topology, a version and a
+    // message grace each.
     assert!(world.nodes[0].store.get_prefix(world.now, None, "", false).is_empty());
-    assert_eq!(world.nodes[0].store.get_prefix(world.now, None, "cluster:", false).len(), 2 * 9);
+    assert_eq!(world.nodes[0].store.get_prefix(world.now, None, "cluster:", false).len(), 3 * 9);
 }
 
 #[test]

@@ -148,12 +148,15 @@ fn contacting_dead_members_costs_same_at_any_size() {
         world.lose_host(n - 1);
         until_dead(&mut world, 1, &format!("m{}", n - 1));
         let calls = |w: &World| w.sum("frames_sent_members_request");
-        let before = calls(&world);
+        let (at_death, grace) = (calls(&world), world.base.message_grace);
+        world.run(grace);
+        // Within the grace, each member also contacts one dead member every second.
+        let (before, seconds) = (calls(&world) - at_death, grace.as_secs());
+        assert!(before <= n as u64 * (seconds + seconds / 7) + 5, "{n} members: {before} calls");
         world.run(60 * SECOND);
-        let called = calls(&world) - before;
+        let called = calls(&world) - at_death - before;
         println!("{n} members: a dead one was called on {called} times in 60 s");
-        // Each member contacts it every 7 to 13 s. The member that declared the death contacts it
-        // four more times.
+        // Each member contacts it every 7 to 13 s.
         assert!(called >= 1 && called <= n as u64 * 60 / 7 + 5, "{n} members: {called} calls");
     }
 }

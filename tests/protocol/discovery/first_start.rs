@@ -35,9 +35,10 @@ fn assert_ready_after(world: &mut World, wait: Duration, context: &str) {
 fn lone_process_waits_only_for_its_search() {
     for (settings, wait_ms) in [
         ("bind=:4711", 0),
-        ("seeds=127.0.0.1:4711", 0),
-        ("seeds=127.0.0.1:4711,127.0.0.1:4712", 500),
-        ("seeds=127.0.0.1:4711,127.0.0.1:4712 bootstrap_timeout=30s", 500),
+        ("bind=:4711 seeds=127.0.0.1:4711", 0),
+        ("bind=:4711 seeds=127.0.0.1:4711,127.0.0.1:4712", 500),
+        ("bind=:4711 seeds=127.0.0.1:4711,127.0.0.1:4712 bootstrap_timeout=30s", 500),
+        ("cluster=shop", 1000),
         ("bind=:4711-4720", 1000),
         ("backplane=on", 500),
         ("backplane=on seeds=workers:4711", 1000),
@@ -64,8 +65,11 @@ fn listed_pods(seed: u64, count: usize) -> World {
     world
 }
 
-const RECIPES: &[&str] =
-    &["seeds=pods:4000", "registry=pods:4000", "seeds=pods:4000 registry=pods:4000"];
+const RECIPES: &[&str] = &[
+    "bind=:4000 seeds=pods:4000",
+    "bind=:4000 registry=pods:4000",
+    "bind=:4000 seeds=pods:4000 registry=pods:4000",
+];
 
 #[test]
 fn new_deployment_is_ready_as_soon_as_its_last_pod_has_started() {
@@ -78,7 +82,9 @@ fn new_deployment_is_ready_as_soon_as_its_last_pod_has_started() {
                     start(&mut world, address_of(pod), settings);
                 }
                 let context = format!("{settings}, {replicas} pods {gap:?} apart, seed {seed}");
-                assert_ready_after(&mut world, Duration::ZERO, &context);
+                // Each pod waits 2 s for members that a cached answer of the registry omits.
+                let wait = if settings.contains("registry") { 2 * SECOND } else { Duration::ZERO };
+                assert_ready_after(&mut world, wait, &context);
             }
         }
     }

@@ -96,19 +96,6 @@ fn pods_that_start_together_meet_and_only_one_founds() {
     }
 }
 
-/// The name also lists pods of the previous version, which run no node and refuse connections.
-#[test]
-fn first_rollout_does_not_wait_for_pods_without_a_node() {
-    let mut world = deployment(0);
-    world.dns.set("pods", (0..5).map(address_of).collect());
-    for old in 0..3 {
-        start_with(&mut world, &[]);
-        world.kill(old);
-    }
-    let new = [(); 2].map(|()| start_with(&mut world, &["pods:4000"]));
-    assert!(world.run_until(SECOND, MS, |w| new.iter().all(|node| is_ready(w, *node))));
-}
-
 #[test]
 fn list_with_a_missing_host_is_not_this_node_alone() {
     for timeout in [Duration::ZERO, 10 * SECOND] {

@@ -272,12 +272,13 @@ fn workers_with_a_seed_are_synced_with_the_cluster_and_not_with_each_other() {
 fn workers_that_meet_only_each_other_are_warned_of_their_silent_seed() {
     let mut world = new_world(1, Network::default());
     let workers = [4711, 4712].map(|port| worker(&mut world, port, "shop", &["10.8.8.8:4711"]));
-    world.run(world.base.bootstrap_timeout - 100 * MS);
+    world.run(3 * world.base.bootstrap_timeout);
     assert!(workers.iter().all(|n| !world.nodes[*n].store.is_synced()));
-    until_one(&mut world, &workers, SECOND);
     let texts = warnings(&world, workers[0]);
-    assert!(texts[0].contains("the host is down"), "{texts:?}");
-    assert!(texts[1..].iter().all(|text| text.contains("bootstraps a new cluster")), "{texts:?}");
+    assert!(
+        !texts.is_empty() && texts.iter().all(|it| it.contains("the host is down")),
+        "{texts:?}"
+    );
 }
 
 #[test]

@@ -186,8 +186,8 @@ fn rejected_pods(seed: u64, settings: &str) -> World {
 }
 
 #[test]
-fn group_with_a_registry_or_an_explicit_timeout_waits_for_a_pod_that_refuses() {
-    for settings in ["bootstrap_timeout=10s", "registry=pods:4000"] {
+fn group_waits_for_a_pod_that_refuses() {
+    for settings in ["", "registry=pods:4000"] {
         for seed in seeds(4) {
             let mut world = rejected_pods(seed, settings);
             world.run(7 * SECOND);
@@ -197,17 +197,6 @@ fn group_with_a_registry_or_an_explicit_timeout_waits_for_a_pod_that_refuses() {
             world.heal();
             until_synced_with_value(&mut world, &[1, 2], 3 * SECOND);
         }
-    }
-}
-
-#[test]
-fn group_with_default_settings_warns_when_it_trusts_a_refusal() {
-    for seed in seeds(4) {
-        let mut world = rejected_pods(seed, "");
-        assert!(world.run_until(SECOND, MS, |w| is_synced(w, 1) && is_synced(w, 2)));
-        let texts = [warnings(&world, 1), warnings(&world, 2)].concat();
-        let expected = "at once, although 10.0.0.0:4000 refuses connections";
-        assert!(matches!(&texts[..], [text] if text.contains(expected)), "{texts:?}");
     }
 }
 
@@ -226,18 +215,14 @@ fn workers_on_a_partitioned_host_never_bootstrap_with_a_timeout_of_zero() {
 }
 
 #[test]
-fn workers_whose_host_is_no_seed_wait_like_one_node_at_level_2() {
-    for level in [1, 2] {
-        let mut world = with_value(0, b"on");
-        world.base.defaults = level;
-        world.partition(&[0]);
-        let sibling = "10.9.9.9:4711";
-        let first = start_at(&mut world, sibling.parse().unwrap(), &["10.0.0.0:4000"]);
-        let second =
-            start_at(&mut world, ([10, 9, 9, 9], 4712).into(), &["10.0.0.0:4000", sibling]);
-        world.run(60 * SECOND);
-        assert_eq!([first, second].map(|worker| is_synced(&world, worker)), [level == 1; 2]);
-    }
+fn workers_whose_host_is_no_seed_wait_like_one_node() {
+    let mut world = with_value(0, b"on");
+    world.partition(&[0]);
+    let sibling = "10.9.9.9:4711";
+    let first = start_at(&mut world, sibling.parse().unwrap(), &["10.0.0.0:4000"]);
+    let second = start_at(&mut world, ([10, 9, 9, 9], 4712).into(), &["10.0.0.0:4000", sibling]);
+    world.run(60 * SECOND);
+    assert!(!is_synced(&world, first) && !is_synced(&world, second));
 }
 
 #[test]
@@ -378,23 +363,6 @@ fn cold_start_needs_few_admissions_for_each_member() {
     assert!(world.run_until(3 * SECOND, MS, |w| (0..60).all(|node| is_synced(w, node))));
     let (admissions, connections) = (world.sum("joins_accepted"), world.sum("connects_accepted"));
     assert!(admissions <= 60 * 8 && connections <= 60, "{admissions} and {connections}");
-}
-
-/// A joining member of an older release publishes no version, and its record reads as synced.
-#[test]
-fn joining_member_of_an_older_release_makes_no_node_synced() {
-    for seed in seeds(3) {
-        let mut world = with_value(seed, &noise(0, 1_000_000));
-        world.net.bandwidth = 30e3;
-        let version = world.version.take();
-        let older = start_with(&mut world, &[]);
-        world.version = version;
-        let new = world.start("new", &[0, older], |_| ());
-        world.run(8 * SECOND);
-        assert_eq!(world.nodes[new].engine.digest(), world.nodes[older].engine.digest());
-        assert!(is_synced(&world, older) && !is_synced(&world, new));
-        until_synced_with_value(&mut world, &[new], 60 * SECOND);
-    }
 }
 
 /// Each member writes 100 expiring values a second, and all of them overwrite one key.

@@ -64,7 +64,8 @@ fn twenty_nodes_find_each_other_without_a_seed_soon() {
         figures.below("synced by beacons", synced, 2 * SECOND);
         let [found, synced] = restarted(seed).1;
         figures.below("found by state files", found, SECOND);
-        figures.below("synced by state files", synced, 2 * SECOND);
+        // The seed is gone, and a firewall would look the same, so they wait for bootstrap_timeout.
+        figures.below("synced by state files", synced, 10 * SECOND + 2 * SECOND);
     });
 }
 

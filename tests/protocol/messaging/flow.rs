@@ -43,30 +43,27 @@ fn ordered_sends_wait_for_a_paused_receiver_only_once() {
 }
 
 #[test]
-fn ordered_send_waits_for_its_own_receivers_and_at_level_2_for_none_that_is_behind() {
-    for level in [1, 2] {
-        let mut world = deployment(0);
-        world.base.defaults = level;
-        let mut test = Test::in_world(0, world, 3);
-        let store = test.world.nodes[0].store.clone();
-        let [fast, slow] = [1, 2].map(|node| test.world.nodes[node].nonce);
-        assert_eq!(store.audience(ORDERED).len(), 2);
-        test.world.nodes[2].tcp_blocked = true;
-        // Node 2 runs only for an instant between pauses, in which it acknowledges one window.
-        let run_slowly = |test: &mut Test| {
-            test.world.pause(2, 200 * MS - MS / 100);
-            test.run(200 * MS);
-        };
-        assert_eq!(test.send(To::Member("m2"), 1_000_000), Ok(1));
-        (0..10).for_each(|_| run_slowly(&mut test));
-        assert_eq!(test.send(To::All, 8), Ok(2));
-        let ticket = test.request_acknowledgements();
-        assert!(!store.is_ordered(ticket, &[fast]));
-        run_slowly(&mut test);
-        assert!(store.is_ordered(ticket, &[fast]) && !store.is_delivered(ticket));
-        assert_eq!(store.is_ordered(ticket, &[slow]), level == 2);
-        test.expect(3);
-    }
+fn ordered_send_waits_for_its_own_receivers_unless_they_are_behind() {
+    let world = deployment(0);
+    let mut test = Test::in_world(0, world, 3);
+    let store = test.world.nodes[0].store.clone();
+    let [fast, slow] = [1, 2].map(|node| test.world.nodes[node].nonce);
+    assert_eq!(store.audience(ORDERED).len(), 2);
+    test.world.nodes[2].tcp_blocked = true;
+    // Node 2 runs only for an instant between pauses, in which it acknowledges one window.
+    let run_slowly = |test: &mut Test| {
+        test.world.pause(2, 200 * MS - MS / 100);
+        test.run(200 * MS);
+    };
+    assert_eq!(test.send(To::Member("m2"), 1_000_000), Ok(1));
+    (0..10).for_each(|_| run_slowly(&mut test));
+    assert_eq!(test.send(To::All, 8), Ok(2));
+    let ticket = test.request_acknowledgements();
+    assert!(!store.is_ordered(ticket, &[fast]));
+    run_slowly(&mut test);
+    assert!(store.is_ordered(ticket, &[fast]) && !store.is_delivered(ticket));
+    assert!(store.is_ordered(ticket, &[slow]));
+    test.expect(3);
 }
 
 /// Awaits each send of a feed for 4 s. Returns the number of sends, and of those that skipped.
@@ -85,9 +82,8 @@ fn await_feed(test: &mut Test, size: usize, interval: Duration) -> (u32, u32) {
 }
 
 #[test]
-fn slow_link_does_not_throttle_a_sender_that_awaits_each_send_at_level_2() {
-    let mut world = deployment(0);
-    world.base.defaults = 2;
+fn slow_link_does_not_throttle_a_sender_that_awaits_each_send() {
+    let world = deployment(0);
     let mut test = Test::in_world(0, world, 2);
     assert_eq!(await_feed(&mut test, 6000, 20 * MS), (200, 0));
     // Each message takes 50 ms, which is too short to count as falling behind.

@@ -16,7 +16,7 @@ const GRACE: Duration = Duration::from_secs(90);
 impl Test {
     fn with_grace(seed: u64, grace: Duration, buffer: usize) -> Test {
         let mut world = deployment(seed);
-        world.base.message_grace = grace;
+        (world.base.message_grace, world.base.is_message_grace_explicit) = (grace, true);
         world.base.max_message_buffer = buffer;
         Test::in_world(seed, world, 4)
     }

@@ -241,7 +241,11 @@ fn large_messages_of_many_senders_take_turns_in_a_small_receive_buffer() {
 #[test]
 fn partition_causes_a_gap_whether_or_not_messages_follow() {
     for seed in seeds(8) {
-        let mut test = Test::new(seed, 4, LARGE);
+        // Within a grace, the messages would arrive instead.
+        let mut world = deployment(seed);
+        (world.base.message_grace, world.base.max_message_buffer) = (Duration::ZERO, LARGE);
+        world.base.departed_grace = 30 * SECOND;
+        let mut test = Test::in_world(seed, world, 4);
         assert_eq!(test.send(To::All, 8), Ok(3));
         test.expect(3);
         test.world.partition(&[3]);
@@ -356,7 +360,7 @@ fn joining_node_waits_for_a_paused_peer_only_once() {
     }
 }
 
-/// A member of an older release never listens, like member 0 here.
+/// Member 0 never listens.
 #[test]
 fn idle_cluster_and_members_without_listeners_get_no_message_frames() {
     let mut test = Test::new(0, 4, LARGE);

@@ -12,9 +12,8 @@ use crate::helpers::{deployment, until_dead, until_whole};
 const GRACE: Duration = Duration::from_secs(90);
 
 /// Four members, of which member 3 is cut off.
-fn outage(seed: u64, level: usize) -> Test {
+fn outage(seed: u64) -> Test {
     let mut world = deployment(seed);
-    (world.base.defaults, world.base.message_grace) = (level, GRACE);
     world.base.max_message_buffer = LARGE;
     let mut test = Test::in_world(seed, world, 4);
     test.world.partition(&[3]);
@@ -60,8 +59,7 @@ impl Test {
 #[test]
 fn newcomer_keeps_its_broadcasts_for_a_member_that_died_earlier() {
     for seed in seeds(8) {
-        let level = 1 + seed as usize % 2;
-        let mut test = outage(seed, level);
+        let mut test = outage(seed);
         until_dead(&mut test.world, seed, "m3");
         // The first list of deaths is often lost.
         test.world.net.loss = 0.3;
@@ -69,7 +67,7 @@ fn newcomer_keeps_its_broadcasts_for_a_member_that_died_earlier() {
         test.world.net.loss = 0.0;
         let ticket = test.broadcast_from(newcomer);
         test.run(5 * SECOND);
-        let expected = [[Ok(true); 2], [Err(Status::NotFound), Ok(false)]][level - 1];
+        let expected = [Err(Status::NotFound), Ok(false)];
         assert_eq!([false, true].map(|waits| test.receipt(newcomer, ticket, waits)), expected);
         test.heal();
         assert_eq!(test.receipt(newcomer, ticket, false), Ok(true));
@@ -79,7 +77,7 @@ fn newcomer_keeps_its_broadcasts_for_a_member_that_died_earlier() {
 
 #[test]
 fn kept_broadcast_is_reported_as_lost_once_when_the_grace_ends() {
-    let mut test = outage(0, 2);
+    let mut test = outage(0);
     until_dead(&mut test.world, 0, "m3");
     let newcomer = test.start_synced("newcomer", &[0]);
     test.apps.send(&mut test.world, newcomer, To::Others, 8).unwrap();
@@ -96,7 +94,7 @@ fn kept_broadcast_is_reported_as_lost_once_when_the_grace_ends() {
 
 #[test]
 fn open_wait_fails_when_the_grace_ends() {
-    let mut test = outage(0, 2);
+    let mut test = outage(0);
     until_dead(&mut test.world, 0, "m3");
     let ticket = test.broadcast_from(0);
     let store = test.world.nodes[0].store.clone();
@@ -108,7 +106,7 @@ fn open_wait_fails_when_the_grace_ends() {
 
 #[test]
 fn mass_crash_does_not_hide_an_unreachable_member_from_a_newcomer() {
-    let mut test = outage(0, 2);
+    let mut test = outage(0);
     test.world.heal();
     let jobs: Vec<usize> = (0..36).map(|n| test.start_synced(&format!("job{n}"), &[0])).collect();
     test.run(5 * SECOND);
@@ -125,7 +123,7 @@ fn mass_crash_does_not_hide_an_unreachable_member_from_a_newcomer() {
 
 #[test]
 fn grace_of_a_journal_publisher_ends_when_its_address_is_reused() {
-    let mut test = outage(0, 1);
+    let mut test = outage(0);
     test.world.heal();
     test.world.append(3, 10, 8).unwrap();
     test.run(SECOND);
@@ -144,7 +142,7 @@ fn grace_of_a_journal_publisher_ends_when_its_address_is_reused() {
 
 #[test]
 fn newcomer_keeps_nothing_for_a_member_that_has_exited() {
-    let mut test = outage(0, 2);
+    let mut test = outage(0);
     test.world.heal();
     test.world.kill(3);
     until_dead(&mut test.world, 0, "m3");
@@ -157,7 +155,7 @@ fn newcomer_keeps_nothing_for_a_member_that_has_exited() {
 #[test]
 fn seed_that_restarts_during_an_outage_causes_gaps_on_both_sides() {
     for seed in seeds(4) {
-        let mut test = outage(seed, 1);
+        let mut test = outage(seed);
         until_dead(&mut test.world, seed, "m3");
         test.world.kill(3);
         test.world.cuts.put(4, 1);
@@ -181,7 +179,7 @@ fn seed_that_restarts_during_an_outage_causes_gaps_on_both_sides() {
 #[test]
 fn worker_that_starts_during_a_brief_outage_gets_a_gap_for_the_broadcasts_that_it_missed() {
     for seed in seeds(4) {
-        let mut test = outage(seed, 1);
+        let mut test = outage(seed);
         test.world.heal();
         test.world.partition(&[0]);
         let newcomer = test.start_synced("newcomer", &[1]);
@@ -196,7 +194,7 @@ fn worker_that_starts_during_a_brief_outage_gets_a_gap_for_the_broadcasts_that_i
 #[test]
 fn worker_that_starts_during_a_pause_gets_a_gap_for_the_first_broadcast_after_it() {
     for seed in seeds(4) {
-        let mut test = outage(seed, 1);
+        let mut test = outage(seed);
         test.world.heal();
         test.world.pause(0, 2 * SECOND);
         let newcomer = test.start_synced("newcomer", &[1]);
@@ -277,7 +275,7 @@ fn rollout_on_a_long_path_causes_no_gap() {
 #[test]
 fn cold_start_and_rollout_cause_no_gap() {
     for seed in seeds(4) {
-        let mut test = outage(seed, 2);
+        let mut test = outage(seed);
         test.world.heal();
         // These workers wait for their seed, and then find it at different times.
         let waiting = (0..6).map(|n| {

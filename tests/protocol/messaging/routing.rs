@@ -196,7 +196,7 @@ fn keyed_request_is_not_retried_after_an_overflow_or_a_crash() {
 
 #[test]
 fn keyed_requests_are_handled_exactly_once_through_a_rollout() {
-    for seed in seeds(4) {
+    for seed in seeds(20) {
         let mut test = Test::new(seed, 4, &[1, 2, 3]);
         test.world.net.loss = 0.02;
         let mut requests = Vec::new();

@@ -12,13 +12,12 @@ use crate::helpers::{deployment, has, noise, until_whole, warnings};
 /// 5 Mbit/s in bytes per second.
 const SLOW_RATE: f64 = 625e3;
 
-/// A cluster at rest, encrypted if the seed is odd. The last `old` members read no fragments.
-fn cluster(seed: u64, (members, old): (usize, usize), rtt: Duration) -> World {
+/// A cluster at rest, encrypted if the seed is odd.
+fn cluster(seed: u64, members: usize, rtt: Duration) -> World {
     let mut world = deployment(seed);
     world.events |= kind::WARNING;
     world.net.latency = Latency::uniform(rtt / 2, MS / 20);
     for n in 0..members {
-        world.tuning.reads_fragments = n < members - old;
         world.start(&format!("m{n}"), &[0][..n.min(1)], |_| ());
     }
     converge(&mut world, seed, 60 * SECOND);
@@ -85,7 +84,7 @@ impl Writes {
 #[test]
 fn value_after_a_quiet_minute_takes_one_hop_and_no_connection() {
     for seed in seeds(2) {
-        let mut world = cluster(seed, (12, 0), 10 * MS);
+        let mut world = cluster(seed, 12, 10 * MS);
         for size in [1300, 16 << 10] {
             let messages = world.traffic.messages;
             world.run(60 * SECOND);
@@ -100,7 +99,7 @@ fn value_after_a_quiet_minute_takes_one_hop_and_no_connection() {
 #[test]
 fn writes_faster_than_the_rtt_all_take_one_hop() {
     for seed in seeds(1) {
-        let mut world = cluster(seed, (40, 0), 40 * MS);
+        let mut world = cluster(seed, 40, 40 * MS);
         for size in [1000, 4000] {
             let outcome = Writes { size, gap: 15 * MS, ..WRITES }.run(&mut world);
             assert!(outcome.worst < 21 * MS, "seed {seed}, {size} B: {outcome:?}");
@@ -113,13 +112,22 @@ fn writes_faster_than_the_rtt_all_take_one_hop() {
 #[test]
 fn young_cluster_on_a_long_path_takes_one_hop() {
     for (seed, members) in seeds(3).into_iter().zip([2, 5, 20]) {
-        let mut world = deployment(seed);
-        world.net.latency = Latency::uniform(100 * MS, MS / 20);
-        gossip_sim::run::cluster(&mut world, members);
-        until_whole(&mut world, seed, 10 * SECOND);
+        let [mut world, mut idle] = [(); 2].map(|()| {
+            let mut world = deployment(seed);
+            world.net.latency = Latency::uniform(100 * MS, MS / 20);
+            gossip_sim::run::cluster(&mut world, members);
+            until_whole(&mut world, seed, 10 * SECOND);
+            world
+        });
         let outcome = WRITES.run(&mut world);
         assert!(outcome.median < 101 * MS, "seed {seed}: {outcome:?}");
-        assert!(outcome.amplification < 1.3, "seed {seed}: {outcome:?}");
+        // The members are still publishing their own start, with or without the writes.
+        let before = idle.traffic.bytes();
+        idle.run(world.now.since(idle.now));
+        let minimum = WRITES.count * WRITES.size * (members - 1);
+        let start = (idle.traffic.bytes() - before) as f64 / minimum as f64;
+        println!("{members} members: {outcome:?}, of which {start:.2} is the start");
+        assert!(outcome.amplification - start < 1.3, "seed {seed}: {outcome:?}, {start:.2}");
     }
 }
 
@@ -127,7 +135,7 @@ fn young_cluster_on_a_long_path_takes_one_hop() {
 #[test]
 fn acknowledged_values_are_not_retransmitted_on_a_long_path() {
     for seed in seeds(1) {
-        let mut world = cluster(seed, (5, 0), 200 * MS);
+        let mut world = cluster(seed, 5, 200 * MS);
         let repeats = |world: &World| ["rumors_repeated", "segments_sent"].map(|n| world.sum(n));
         let before = repeats(&world);
         for _ in 0..3 {
@@ -141,20 +149,18 @@ fn acknowledged_values_are_not_retransmitted_on_a_long_path() {
 
 /// Every simulated stream message pays for a handshake, so a push takes 15 ms and a pull 25 ms.
 #[test]
-fn large_values_and_values_for_older_members_are_pushed_on_streams() {
-    for (seed, (size, old)) in seeds(2).into_iter().zip([(100_000, 0), (4000, 6)]) {
-        let mut world = cluster(seed, (12, old), 10 * MS);
-        let outcome = Writes { size, count: 5, ..WRITES }.run(&mut world);
+fn large_values_are_pushed_on_streams() {
+    for seed in seeds(2) {
+        let mut world = cluster(seed, 12, 10 * MS);
+        let outcome = Writes { size: 100_000, count: 5, ..WRITES }.run(&mut world);
         assert!(outcome.worst < 18 * MS && outcome.amplification < 1.3, "seed {seed}: {outcome:?}");
-        let mut older = world.nodes[12 - old..].iter();
-        assert!(older.all(|node| node.metric("frames_received_fragment") == 0), "seed {seed}");
     }
 }
 
 #[test]
 fn compressible_values_are_pushed_compressed_to_every_member() {
     for seed in seeds(2) {
-        let mut world = cluster(seed, (8, 0), 10 * MS);
+        let mut world = cluster(seed, 8, 10 * MS);
         // The second value needs two pieces.
         for repeats in [100, 400] {
             let key = format!("k{repeats}");
@@ -174,7 +180,7 @@ fn compressible_values_are_pushed_compressed_to_every_member() {
 fn loss_costs_only_the_lost_fragments() {
     for seed in seeds(2) {
         for (writers, size, loss) in [(1, 16_000, 0.05), (8, 4000, 0.01)] {
-            let mut world = cluster(seed, (8, 0), 10 * MS);
+            let mut world = cluster(seed, 8, 10 * MS);
             world.net.loss = loss;
             let outcome = Writes { writers, size, ..WRITES }.run(&mut world);
             assert!(outcome.median < 50 * MS, "seed {seed}, {writers} writers: {outcome:?}");
@@ -187,7 +193,7 @@ fn loss_costs_only_the_lost_fragments() {
 #[test]
 fn random_loss_does_not_narrow_the_tree() {
     for seed in seeds(2) {
-        let mut world = cluster(seed, (30, 0), 100 * MS);
+        let mut world = cluster(seed, 30, 100 * MS);
         world.net.loss = 0.02;
         Writes { size: 12_000, count: 10, gap: SECOND, ..WRITES }.run(&mut world);
         let sent = world.sum("frames_sent_fragment");
@@ -200,7 +206,7 @@ fn random_loss_does_not_narrow_the_tree() {
 #[test]
 fn endless_pushes_do_not_starve_an_earlier_entry() {
     for seed in seeds(2) {
-        let mut world = cluster(seed, (2, 0), 40 * MS);
+        let mut world = cluster(seed, 2, 40 * MS);
         world.nodes[1].udp_blocked = true;
         world.set(0, "lost", b"v", None);
         let start = world.now;
@@ -215,7 +221,7 @@ fn endless_pushes_do_not_starve_an_earlier_entry() {
 #[test]
 fn push_to_a_member_with_too_many_gaps_does_not_block_their_repair() {
     for seed in seeds(2) {
-        let mut world = cluster(seed, (4, 0), 200 * MS);
+        let mut world = cluster(seed, 4, 200 * MS);
         for n in 0..41 {
             world.net.loss = if n % 2 == 0 { 1.0 } else { 0.0 };
             world.set(0, &format!("s{n}"), b"v", None);
@@ -235,7 +241,7 @@ fn push_to_a_member_with_too_many_gaps_does_not_block_their_repair() {
 #[test]
 fn fragments_that_exceed_the_path_mtu_are_repaired() {
     for seed in seeds(2) {
-        let mut world = cluster(seed, (2, 0), MS);
+        let mut world = cluster(seed, 2, MS);
         world.nodes[1].datagram_max = 600;
         Writes { count: 1, ..WRITES }.run(&mut world);
     }
@@ -245,7 +251,7 @@ fn fragments_that_exceed_the_path_mtu_are_repaired() {
 #[test]
 fn slow_link_gets_a_narrow_tree_until_it_is_fast_again() {
     for (seed, queue) in seeds(2).into_iter().zip([50 * MS, 500 * MS]) {
-        let mut world = cluster(seed, (20, 0), 10 * MS);
+        let mut world = cluster(seed, 20, 10 * MS);
         world.net.uplink = Some(Uplink { rate: SLOW_RATE, queue });
         let outcome = Writes { count: 100, ..WRITES }.run(&mut world);
         assert!(outcome.median < 150 * MS && outcome.worst < SECOND, "seed {seed}: {outcome:?}");
@@ -259,7 +265,7 @@ fn slow_link_gets_a_narrow_tree_until_it_is_fast_again() {
 #[test]
 fn writer_that_exceeds_its_link_skips_versions() {
     for seed in seeds(2) {
-        let mut world = cluster(seed, (5, 0), 10 * MS);
+        let mut world = cluster(seed, 5, 10 * MS);
         world.net.uplink = Some(Uplink { rate: SLOW_RATE, queue: 200 * MS });
         let outcome = Writes { size: 16_000, count: 100, ..WRITES }.run(&mut world);
         assert!(outcome.median < 400 * MS, "seed {seed}: {outcome:?}");
@@ -271,7 +277,7 @@ fn writer_that_exceeds_its_link_skips_versions() {
 #[test]
 fn slow_streams_do_not_queue_outdated_versions() {
     for seed in seeds(2) {
-        let mut world = cluster(seed, (5, 0), 10 * MS);
+        let mut world = cluster(seed, 5, 10 * MS);
         world.net.uplink = Some(Uplink { rate: SLOW_RATE / 4.0, queue: 200 * MS });
         let outcome = Writes { size: 30_000, count: 400, ..WRITES }.run(&mut world);
         assert!(outcome.median < 4 * SECOND, "seed {seed}: {outcome:?}");
@@ -304,7 +310,7 @@ fn repairs_resume_when_congestion_ends() {
 #[test]
 fn cluster_recovers_from_a_deep_queue_that_all_members_share() {
     for seed in seeds(2) {
-        let mut world = cluster(seed, (12, 0), 40 * MS);
+        let mut world = cluster(seed, 12, 40 * MS);
         world.net.uplink = Some(Uplink { rate: 250e3, queue: 4 * SECOND });
         world.net.shares_uplink = true;
         Writes { size: 30_000, count: 240, ..WRITES }.run(&mut world);
@@ -319,7 +325,7 @@ fn cluster_recovers_from_a_deep_queue_that_all_members_share() {
 #[test]
 fn paused_member_delays_no_other() {
     for seed in seeds(2) {
-        let mut world = cluster(seed, (5, 0), 10 * MS);
+        let mut world = cluster(seed, 5, 10 * MS);
         let owner = world.nodes[0].nonce;
         (1..4).for_each(|node| world.pause(node, 280 * MS));
         world.pause(4, 3 * SECOND);
@@ -335,7 +341,7 @@ fn paused_member_delays_no_other() {
 #[test]
 fn pushes_leave_no_idle_traffic() {
     for seed in seeds(1) {
-        let mut world = cluster(seed, (5, 0), 10 * MS);
+        let mut world = cluster(seed, 5, 10 * MS);
         let idle = |world: &mut World| {
             world.run(10 * SECOND);
             let before = world.traffic.datagrams;

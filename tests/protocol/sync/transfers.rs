@@ -234,6 +234,9 @@ fn most_copies_on_a_slow_link(seed: u64, rumors: bool, sizes: &[usize]) -> usize
 
 /// TCP retransmits by itself, so repeats only lengthen the queue of a slow link. One more copy is
 /// possible, because a bulk transfer starts with the first entry that is not acknowledged.
+///
+/// With rumors, so is a third: other members may deliver the first and the last entry of a queued
+/// transfer. The sender then takes it for complete, and sends the entries between them again.
 #[test]
 fn copies_of_a_value_do_not_pile_up_on_a_slow_stream() {
     for seed in seeds(3) {
@@ -241,7 +244,7 @@ fn copies_of_a_value_do_not_pile_up_on_a_slow_stream() {
             for sizes in [&[2000][..], &[100, 2000, 100, 6000]] {
                 let copies = most_copies_on_a_slow_link(seed, rumors, sizes);
                 let case = format!("seed {seed}, rumors {rumors}, sizes {sizes:?}");
-                assert!((1..=2).contains(&copies), "{case}: {copies} copies");
+                assert!((1..=2 + usize::from(rumors)).contains(&copies), "{case}: {copies} copies");
             }
         }
     }

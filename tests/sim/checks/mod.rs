@@ -315,10 +315,11 @@ pub fn sizes(world: &World) -> Result<(), String> {
         let unread = (shared.0 + hidden.0, shared.1 + hidden.1);
         let all = listed.iter().fold(unread, |sum: (usize, usize), m| {
             let (hosts, library) = (hosts(m.life.nonce), node.store.reserved_size(m.life.nonce));
-            // The metrics leave out the version entry.
-            let version = node.store.entry(key::VERSION, m.life.nonce);
-            let version = version.map_or((0, 0), |entry| (1, entry.size()));
-            (sum.0 + hosts.0 + library.0 - version.0, sum.1 + hosts.1 + library.1 - version.1)
+            // The metrics leave out the entries that every member has.
+            let own = [key::VERSION, key::GRACE].map(|key| node.store.entry(key, m.life.nonce));
+            let own =
+                own.iter().flatten().fold((0, 0), |it, entry| (it.0 + 1, it.1 + entry.size()));
+            (sum.0 + hosts.0 + library.0 - own.0, sum.1 + hosts.1 + library.1 - own.1)
         });
         let counted = (node.metric("keys") as usize, node.metric("state_bytes") as usize);
         same_size(&node.id, "of all members", all, counted)?;

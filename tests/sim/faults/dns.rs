@@ -60,7 +60,7 @@ impl Incident {
     }
 }
 
-/// Runs an incident. The seed draws the TTL, the number of name servers and the level of defaults.
+/// Runs an incident. The seed draws the TTL and the number of name servers.
 pub fn run(seed: u64, incident: Incident) -> Result<Report, String> {
     let mut pods = Pods::new(seed, incident);
     let result = match incident {
@@ -73,13 +73,11 @@ pub fn run(seed: u64, incident: Incident) -> Result<Report, String> {
         Incident::CutOffLeader => pods.cut_off_leader(),
         Incident::ReusedAddress => pods.reused_address(),
     };
-    let Pods { world, level, ttl } = pods;
+    let Pods { world, ttl } = pods;
     let servers = world.registry.servers.len();
     result.map_err(|why| {
         let at = world.seconds();
-        format!(
-            "dns: {incident:?}, level {level}, {servers} servers, TTL {ttl:?}: {why} ({at:.1} s)"
-        )
+        format!("dns: {incident:?}, {servers} servers, TTL {ttl:?}: {why} ({at:.1} s)")
     })?;
     Ok(Report { processes: world.nodes.len(), trace: world.trace, ..Report::default() })
 }
@@ -87,7 +85,6 @@ pub fn run(seed: u64, incident: Incident) -> Result<Report, String> {
 /// A Deployment behind a headless Service.
 struct Pods {
     world: World,
-    level: usize,
     ttl: Duration,
 }
 
@@ -96,21 +93,19 @@ type Outcome = Result<(), String>;
 impl Pods {
     fn new(seed: u64, incident: Incident) -> Pods {
         let mut world = World::new(seed, Network::default());
-        let needs_level_2 = matches!(incident, Incident::CutOffLeader | Incident::ReusedAddress);
-        let level = world.rng.random_range(1 + usize::from(needs_level_2)..=2);
         let ttl = SECOND * *[5, 5, 30, 30, 120, 600].choose(&mut world.rng).expect("it has values");
         let servers = world.rng.random_range(1 + usize::from(incident == Incident::StaleServer)..4);
         let registry = &mut world.registry;
         registry.servers = vec![NameServer::default(); servers];
         (registry.ttl, registry.removal_delay) = (ttl, Duration::ZERO);
         (registry.failed, registry.empty) = (0.0, 0.0);
-        Pods { world, level, ttl }
+        Pods { world, ttl }
     }
 
     fn start_at(&mut self, address: Option<SocketAddr>) -> usize {
-        let (id, level) = (format!("pod{}", self.world.nodes.len()), self.level);
+        let id = format!("pod{}", self.world.nodes.len());
         self.world.spawn(Start { id, address, ..Start::default() }, |settings| {
-            (settings.registry, settings.defaults) = (REGISTRY.to_owned(), level);
+            settings.registry = REGISTRY.to_owned();
         })
     }
 

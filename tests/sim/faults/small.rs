@@ -53,6 +53,5 @@ pub fn tuning(seed: u64) -> Tuning {
         shared_claims_members: draw(real.shared_claims_members, 0..=8),
         fanout_max: draw(real.fanout_max, 0..=8),
         grouped_stage_peers: draw(real.grouped_stage_peers, 2..=6),
-        reads_fragments: draw(1, 0..=3) > 0,
     }
 }

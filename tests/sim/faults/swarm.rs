@@ -35,8 +35,8 @@ const CHOICES: &[(&str, &[&str])] = &[
     ("content_interval", &["5s", "10m"]),
 ];
 
-/// Values of `message_grace` for half of the runs with workloads.
-const GRACES: &[&str] = &["90s", "90s", "5s", "0ms|5s|90s"];
+/// Values of `message_grace` for half of the runs with workloads. The others have the default.
+const GRACES: &[&str] = &["0ms", "5s", "0ms|5s|90s"];
 
 /// Regions of a quarter of the runs. Their round trips fit the lowest `probe_timeout`.
 const REGIONS: &[&str] = &["2", "20,35,30", "30,5,25/6,3,1"];

@@ -41,8 +41,10 @@ impl SimNode {
 impl World {
     /// Stands as a candidate, as the host of a node.
     pub fn stand(&mut self, node: usize, name: &str, options: LeaderOptions) -> Result<()> {
-        let (seat, clocks) =
-            (Arc::new(Seat::new(1 << 30, name)), self.nodes[node].clocks(self.now));
+        let (seat, clocks) = (
+            Arc::new(Seat::for_candidate(1 << 30, name, options)),
+            self.nodes[node].clocks(self.now),
+        );
         self.nodes[node].seats.push((seat.clone(), options));
         let result = self.call(node, |engine, now| engine.stand((now, clocks), seat, options));
         result.inspect_err(|_| drop(self.nodes[node].seats.pop()))

@@ -128,7 +128,7 @@ pub struct World {
     pub trace: u64,
     /// Default settings of every process.
     pub base: Settings,
-    /// The library version that new processes publish. Older releases publish none.
+    /// The library version that new processes publish.
     pub version: Option<&'static str>,
     /// Thresholds of every process.
     pub tuning: Tuning,

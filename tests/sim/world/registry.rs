@@ -102,12 +102,10 @@ impl World {
     ) -> Result<(Vec<SocketAddr>, Duration), String> {
         let (servers, ttl) = (self.registry.servers.len(), self.registry.ttl);
         let is_cut_off = servers > 0 && self.cuts.side(asker) != 0;
-        // Level 1 promises nothing if a dropped member runs on without answers.
-        let may_fail = !self.registry.omitted.contains_key(&asker);
-        if self.dns.down || is_cut_off || may_fail && self.rng.random_bool(self.registry.failed) {
+        if self.dns.down || is_cut_off || self.rng.random_bool(self.registry.failed) {
             return Err("the name server does not answer".into());
         }
-        if may_fail && self.rng.random_bool(self.registry.empty) {
+        if self.rng.random_bool(self.registry.empty) {
             return Ok((Vec::new(), ttl));
         }
         if servers > 0 {

@@ -50,7 +50,7 @@ def builds() -> list[Step]:
         build("build-valgrind", "tests/c/run.sh valgrind build", "build", "valgrind"),
         build("build-asan", "tests/c/run.sh asan build", "build"),
         build(
-            "build-releases",
+            "build-release",
             "build/venv/bin/python tests/compat/checkout.py",
             tools="pytest git",
             reads="tests/compat/checkout.py tests/compat/releases/order.txt",

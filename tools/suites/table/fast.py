@@ -36,7 +36,7 @@ def rust(level: Level) -> list[Step]:
             "rust",
             f"{CARGO_TEST} --lib --bins --test api --test repo -- --test-threads 4 {ignored}",
             "build-rust",
-            reads=f"{data} {DOCS} {SIMULATOR} tests/api/ tests/repo/ tests/compat/releases/"
+            reads=f"{data} {DOCS} {SIMULATOR} tests/api/ tests/repo/"
             " tools/generate/ cbindgen.toml bindings/ examples/",
             count=cargo,
         ),
@@ -89,19 +89,18 @@ def bindings(level: Level) -> list[Step]:
 
 
 def across_languages(level: Level) -> list[Step]:
-    releases = "" if level is Level.FAST else "build-releases"
-    guards = "facts", "frozen", "node", "programs", "released_tests", "stored"
     faults = "namespaces" if level is Level.FAST else "namespaces nftables"
     conformance = "tests/conformance/test_"
     manual = "tests/manual/test_"
     return [
         python(
             "compat",
-            " ".join(f"tests/compat/test_{name}.py" for name in guards),
-            f"build-hosts build-go build-rust {releases}",
-            "binutils git",
-            "tests/golden/ bindings/ docs/",
+            "tests/compat/test_frozen.py tests/compat/test_stored.py tests/compat/test_breaks.py",
+            "build build-rust",
+            "git",
+            "tests/golden/ CHANGELOG.md",
         ),
+        python("compat-settings", "tests/compat/test_stored_settings.py", "build", "namespaces"),
         python("scenario", f"{conformance}scenario.py", "build-hosts"),
         python("mixed", f"{conformance}mixed.py", "build-hosts"),
         python("sealed", f"{conformance}sealed.py", "build-hosts"),
@@ -112,8 +111,9 @@ def across_languages(level: Level) -> list[Step]:
             f"{manual}readme.py {manual}patterns.py {manual}shown_examples.py"
             " tests/deployments/test_recipes.py",
             "build-hosts build-rust",
+            "namespaces",
             # A link can point to any file.
-            reads=EVERYTHING,
+            EVERYTHING,
         ),
         python(
             "node-guide",

@@ -47,7 +47,7 @@ def deployments() -> list[Step]:
             Step(
                 "backplanes",
                 "tests/backplanes/run.sh",
-                "build build-signalr build-releases",
+                "build build-signalr build-release",
                 f"backplanes node redis {lab}",
                 f"tests/backplanes/ tests/backplanes/test_* tests/compat/ examples/"
                 f" benches/servers/ {HARNESS} {NODE}",
@@ -57,7 +57,7 @@ def deployments() -> list[Step]:
         script(
             "dashboard",
             "tests/dashboard/test.sh",
-            "build-cli build-releases",
+            "build-cli build-release",
             "playwright nginx node",
             f"tests/dashboard/ {DOCS} {NODE} {PYTHON} examples/",
         ),
@@ -71,7 +71,7 @@ def deployments() -> list[Step]:
         python(
             "embedding",
             "tests/embedding/test_*.py",
-            "build-go build-csharp build-releases",
+            "build-go build-csharp build-release",
             "binutils embedding google-protobuf luajit",
             f"{DOCS} tests/embedding/* tests/manual/ tests/compat/checkout.py bindings/ LICENSE-*",
         ),
@@ -90,9 +90,9 @@ def deployments() -> list[Step]:
             python(
                 "services",
                 f"{test}services.py",
-                "build-cli build-go build-releases",
+                "build-cli build-go build-release",
                 "app-servers go node namespaces",
-                f"tests/deployments/services/ {GO} {NODE}",
+                f"tests/deployments/services/ tests/compat/checkout.py {GO} {NODE}",
             ),
         ),
         *shards(
@@ -100,9 +100,9 @@ def deployments() -> list[Step]:
             python(
                 "dotnet-services",
                 f"{test}dotnet_services.py",
-                "build-cli build-replica build-releases",
+                "build-cli build-replica build-release",
                 "namespaces",
-                f"{test}services.py tests/deployments/services/",
+                f"{test}services.py tests/deployments/services/ tests/compat/checkout.py",
             ),
         ),
         python(
@@ -170,20 +170,24 @@ def manual() -> list[Step]:
 
 
 def compatibility() -> list[Step]:
-    """The slow checks against the releases."""
-
-    def suite(name: str, modules: str, tools: str) -> Step:
-        files = " ".join(f"tests/compat/test_{module}.py" for module in modules.split())
-        after = "build-hosts build-go build-rust build-releases"
-        reads = "tests/compat/test_*.py tests/golden/ bindings/ docs/"
-        return python(name, files, after, f"binutils git {tools}", reads)
-
-    clusters = "coordination jobs load lost_hosts messages rollout upgrade"
-    return [
-        *shards(3, suite("compat-clusters", clusters, "namespaces nftables")),
-        suite("compat-guards", "guards", ""),
-        suite("compat-tools", "tools", ""),
-    ]
+    """The checks that need the current release from the git history."""
+    test = "tests/compat/test_"
+    clusters = "coordination", "load", "lost_hosts", "node", "rollout", "upgrade"
+    upgrade = python(
+        "compat-upgrade",
+        " ".join(f"{test}{name}.py" for name in clusters),
+        "build build-rust build-release",
+        "git node",
+        NODE,
+    )
+    documented = python(
+        "compat-documented",
+        f"{test}documented.py",
+        "build-go build-rust",
+        "git dotnet node pm2 nginx namespaces app-servers opentelemetry-node opentelemetry-python",
+        f"{BINDINGS} bindings/ packaging/ LICENSE-*",
+    )
+    return [*shards(3, upgrade), *shards(4, documented)]
 
 
 def search() -> Step:
@@ -196,16 +200,6 @@ def slow_checks() -> list[Step]:
     model = "tests/model/ src/engine/coordination/leases/ src/model/voters.rs src/time.rs"
     model += " src/engine/members/registry/"
     return [
-        *(
-            script(
-                f"released-tests.{part}",
-                f"build/venv/bin/python tests/compat/run_released_tests.py {part}",
-                "build-go build-rust build-releases",
-                "node app-servers procps",
-                f"tests/compat/ tests/support/ tests/lab/ bindings/python/ bindings/node/ {NODE}",
-            )
-            for part in ("python", "node", "go", "go-modules", "cli")
-        ),
         c_suite("c-valgrind", "valgrind", "build-valgrind"),
         c_suite("c-asan", "asan", "build-asan"),
         python(

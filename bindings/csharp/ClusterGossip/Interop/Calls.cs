@@ -9,16 +9,6 @@ namespace ClusterGossip.Interop
     /// <summary>The calls of the library. A failure throws an exception.</summary>
     internal static class Calls
     {
-        /// <summary>
-        /// Finds a setting by its name, and writes its index for the functions below.
-        /// </summary>
-        internal static int gossip_setting_find(string name)
-        {
-            int status = TryCalls.gossip_setting_find(name, out int index);
-            Errors.Check(status);
-            return index;
-        }
-
         /// <summary>Makes a configuration with all settings at their defaults.</summary>
         internal static ConfigHandle gossip_config_new()
         {
@@ -253,15 +243,6 @@ namespace ClusterGossip.Interop
         }
 
         /// <summary>
-        /// Explains why a wait has failed: what is missing, and what the seeds answer.
-        /// </summary>
-        internal static void gossip_wait_explain(Node node, int wait, int alive, TimeSpan? waited)
-        {
-            int status = TryCalls.gossip_wait_explain(node, wait, alive, waited);
-            Errors.Check(status);
-        }
-
-        /// <summary>
         /// Describes the node in a page of text for people: id, addresses, seeds, members, dropped
         /// packets by cause.
         /// </summary>
@@ -479,14 +460,7 @@ namespace ClusterGossip.Interop
             Errors.Check(status);
         }
 
-        /// <summary>Like gossip_delete, with an errbuf that names the key.</summary>
-        internal static void gossip_delete_with(Node node, string key)
-        {
-            int status = TryCalls.gossip_delete_with(node, key);
-            Errors.Check(status);
-        }
-
-        /// <summary>Like gossip_delete_with.</summary>
+        /// <summary>Like gossip_delete.</summary>
         internal static ulong gossip_delete_seq(Node node, string key)
         {
             int status = TryCalls.gossip_delete_seq(node, key, out ulong seq);
@@ -562,13 +536,6 @@ namespace ClusterGossip.Interop
         }
 
         /// <summary>Deletes a journal of this node with all its entries.</summary>
-        internal static void gossip_journal_delete(Node node, string key)
-        {
-            int status = TryCalls.gossip_journal_delete(node, key);
-            Errors.Check(status);
-        }
-
-        /// <summary>Like gossip_journal_delete.</summary>
         internal static ulong gossip_journal_delete_seq(Node node, string key)
         {
             int status = TryCalls.gossip_journal_delete_seq(node, key, out ulong seq);
@@ -634,17 +601,6 @@ namespace ClusterGossip.Interop
             int status = TryCalls.gossip_roster(node, out ulong version, out List<Entry> result);
             Errors.Check(status);
             return (version, result);
-        }
-
-        /// <summary>
-        /// Checks the arguments that name events or entries, as in gossip_subscribe, without a
-        /// node: errbuf says which of them is wrong.
-        /// </summary>
-        internal static void gossip_filter_check(uint kinds, string? member, string? key,
-            uint flags)
-        {
-            int status = TryCalls.gossip_filter_check(kinds, member, key, flags);
-            Errors.Check(status);
         }
 
         /// <summary>Subscribes a queue to events of a node.</summary>
@@ -895,15 +851,6 @@ namespace ClusterGossip.Interop
         }
 
         /// <summary>
-        /// Fails as gossip_owners would with these arguments, and errbuf says why.
-        /// </summary>
-        internal static void gossip_owners_check(Node node, int count, string? tag, uint flags)
-        {
-            int status = TryCalls.gossip_owners_check(node, count, tag, flags);
-            Errors.Check(status);
-        }
-
-        /// <summary>
         /// Subscribes a queue, as gossip_owners_subscribe; each event carries `event_tag`.
         /// </summary>
         internal static ulong gossip_owners_queue(Node node, string? tag, ulong queue,
@@ -1009,16 +956,6 @@ namespace ClusterGossip.Interop
         internal static void gossip_stop_jobs(Node node, int timeoutMs)
         {
             int status = TryCalls.gossip_stop_jobs(node, timeoutMs);
-            Errors.Check(status);
-        }
-
-        /// <summary>
-        /// Lets the leases of plain candidates run out when the node leaves, instead of releasing
-        /// them.
-        /// </summary>
-        internal static void gossip_abandon_leases(Node node)
-        {
-            int status = TryCalls.gossip_abandon_leases(node);
             Errors.Check(status);
         }
 
@@ -1322,22 +1259,6 @@ namespace ClusterGossip.Interop
     /// <remarks>Never inlined: Mono must not resolve a function before it is loaded.</remarks>
     internal static unsafe class TryCalls
     {
-        [MethodImpl(MethodImplOptions.NoInlining)]
-        internal static int gossip_setting_find(string name, out int index)
-        {
-            Scratch scratch = Scratch.Current;
-            Arguments.RefuseNull(name == null, nameof(name));
-            Bytes nameUtf8 = scratch.Terminated(0, name, "the name");
-            UIntPtr indexRaw = default;
-            int status;
-            fixed (byte* nameAt = nameUtf8)
-            {
-                status = Native.gossip_setting_find(nameAt, &indexRaw, null, UIntPtr.Zero);
-            }
-            index = (int)indexRaw;
-            return status;
-        }
-
         [MethodImpl(MethodImplOptions.NoInlining)]
         internal static int gossip_config_new(out ConfigHandle result)
         {
@@ -1675,18 +1596,6 @@ namespace ClusterGossip.Interop
         {
             int status;
             status = Native.gossip_wait_synced(node.NativeId, timeoutMs);
-            GC.KeepAlive(node);
-            return status;
-        }
-
-        [MethodImpl(MethodImplOptions.NoInlining)]
-        internal static int gossip_wait_explain(Node node, int wait, int alive, TimeSpan? waited)
-        {
-            int status;
-            status = Native.gossip_wait_explain(node.NativeId, wait,
-                Arguments.Size(alive, nameof(alive)),
-                (long)Arguments.Milliseconds(waited, long.MaxValue, nameof(waited)), null,
-                UIntPtr.Zero);
             GC.KeepAlive(node);
             return status;
         }
@@ -2051,22 +1960,6 @@ namespace ClusterGossip.Interop
         }
 
         [MethodImpl(MethodImplOptions.NoInlining)]
-        internal static int gossip_delete_with(Node node, string key)
-        {
-            Scratch scratch = Scratch.Current;
-            Arguments.RefuseNull(key == null, nameof(key));
-            Bytes keyUtf8 = scratch.Encode(0, key, "the key", GossipStatus.InvalidKey);
-            int status;
-            fixed (byte* keyAt = keyUtf8)
-            {
-                status = Native.gossip_delete_with(node.NativeId, keyAt,
-                    (UIntPtr)(uint)keyUtf8.Length, null, UIntPtr.Zero);
-            }
-            GC.KeepAlive(node);
-            return status;
-        }
-
-        [MethodImpl(MethodImplOptions.NoInlining)]
         internal static int gossip_delete_seq(Node node, string key, out ulong seq)
         {
             Scratch scratch = Scratch.Current;
@@ -2208,22 +2101,6 @@ namespace ClusterGossip.Interop
         }
 
         [MethodImpl(MethodImplOptions.NoInlining)]
-        internal static int gossip_journal_delete(Node node, string key)
-        {
-            Scratch scratch = Scratch.Current;
-            Arguments.RefuseNull(key == null, nameof(key));
-            Bytes keyUtf8 = scratch.Encode(0, key, "the key", GossipStatus.InvalidKey);
-            int status;
-            fixed (byte* keyAt = keyUtf8)
-            {
-                status = Native.gossip_journal_delete(node.NativeId, keyAt,
-                    (UIntPtr)(uint)keyUtf8.Length, null, UIntPtr.Zero);
-            }
-            GC.KeepAlive(node);
-            return status;
-        }
-
-        [MethodImpl(MethodImplOptions.NoInlining)]
         internal static int gossip_journal_delete_seq(Node node, string key, out ulong seq)
         {
             Scratch scratch = Scratch.Current;
@@ -2321,21 +2198,6 @@ namespace ClusterGossip.Interop
             GC.KeepAlive(node);
             version = versionRaw;
             result = status == 0 ? TakeEntries(resultRaw, node.Codecs) : null!;
-            return status;
-        }
-
-        [MethodImpl(MethodImplOptions.NoInlining)]
-        internal static int gossip_filter_check(uint kinds, string? member, string? key, uint flags)
-        {
-            Scratch scratch = Scratch.Current;
-            Bytes memberUtf8 = scratch.Terminated(0, member, "the member's id");
-            Bytes keyUtf8 = scratch.Encode(1, key, "the key", GossipStatus.InvalidKey);
-            int status;
-            fixed (byte* memberAt = memberUtf8, keyAt = keyUtf8)
-            {
-                status = Native.gossip_filter_check(kinds, memberAt, keyAt,
-                    (UIntPtr)(uint)keyUtf8.Length, flags, null, UIntPtr.Zero);
-            }
             return status;
         }
 
@@ -2659,21 +2521,6 @@ namespace ClusterGossip.Interop
         }
 
         [MethodImpl(MethodImplOptions.NoInlining)]
-        internal static int gossip_owners_check(Node node, int count, string? tag, uint flags)
-        {
-            Scratch scratch = Scratch.Current;
-            Bytes tagUtf8 = scratch.Terminated(0, tag, "the tag");
-            int status;
-            fixed (byte* tagAt = tagUtf8)
-            {
-                status = Native.gossip_owners_check(node.NativeId,
-                    Arguments.Size(count, nameof(count)), tagAt, flags, null, UIntPtr.Zero);
-            }
-            GC.KeepAlive(node);
-            return status;
-        }
-
-        [MethodImpl(MethodImplOptions.NoInlining)]
         internal static int gossip_owners_queue(Node node, string? tag, ulong queue,
             ulong eventTag, out ulong result)
         {
@@ -2831,15 +2678,6 @@ namespace ClusterGossip.Interop
         {
             int status;
             status = Native.gossip_stop_jobs(node.NativeId, timeoutMs);
-            GC.KeepAlive(node);
-            return status;
-        }
-
-        [MethodImpl(MethodImplOptions.NoInlining)]
-        internal static int gossip_abandon_leases(Node node)
-        {
-            int status;
-            status = Native.gossip_abandon_leases(node.NativeId);
             GC.KeepAlive(node);
             return status;
         }

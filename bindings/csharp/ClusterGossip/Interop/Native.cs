@@ -13,8 +13,7 @@ namespace ClusterGossip.Interop
         internal const int Errbuf = 512;
 
         /// <summary>
-        /// Version of this interface. While it stays the same, functions are added but never
-        /// changed.
+        /// Version of this interface. While it stays the same, no function changes its signature.
         /// </summary>
         internal const int AbiVersion = 1;
 
@@ -25,11 +24,6 @@ namespace ClusterGossip.Interop
 
         /// <summary>Flag of a setting: its value is never shown.</summary>
         internal const uint SettingSecret = 0x2;
-
-        /// <summary>
-        /// The value of the setting `defaults` with which a binding's `join` opens its node.
-        /// </summary>
-        internal const int JoinDefaults = 2;
 
         /// <summary>The time for which `join` waits until its node is synced.</summary>
         internal const int JoinTimeoutMs = 15000;
@@ -46,8 +40,8 @@ namespace ClusterGossip.Interop
         internal const int FormatPrometheus = 3;
 
         /// <summary>
-        /// Value of `wait` in gossip_watch_node and gossip_wait_explain: at least `number` members
-        /// are alive, as in gossip_wait_for_members.
+        /// Value of `wait` in gossip_watch_node: at least `number` members are alive, as in
+        /// gossip_wait_for_members.
         /// </summary>
         internal const int WaitMembers = 1;
 
@@ -118,8 +112,7 @@ namespace ClusterGossip.Interop
 
         /// <summary>
         /// Value of `wait`: like GOSSIP_WAIT_DELIVERED, but only for the listeners of the topic
-        /// `name`. With defaults=2, it also skips a receiver that has held up sends for 250 ms, as
-        /// on a slow link.
+        /// `name`. It also skips a receiver that has held up sends for 250 ms, as on a slow link.
         /// </summary>
         internal const int WaitOrdered = 13;
 
@@ -157,8 +150,8 @@ namespace ClusterGossip.Interop
         internal const uint GetSynced = 0x8;
 
         /// <summary>
-        /// Flag of gossip_get with GOSSIP_GET_SHARED: if the node has defaults=2, a text that
-        /// spells a boolean or a number, such as "false", is returned as that value.
+        /// Flag of gossip_get with GOSSIP_GET_SHARED: a text that spells a boolean or a number,
+        /// such as "false", is returned as that value.
         /// </summary>
         internal const uint GetParsed = 0x10;
 
@@ -287,11 +280,11 @@ namespace ClusterGossip.Interop
         /// <summary>
         /// Flag of a job: a failure of the work does not end it. The node logs the failure,
         /// releases the lease, and campaigns again after a backoff of 1 s that doubles up to 30 s.
-        /// It has no effect together with GOSSIP_JOB_ONCE. With defaults=2, this is the default.
+        /// It has no effect together with GOSSIP_JOB_ONCE. This is the default.
         /// </summary>
         internal const int JobRetry = 2;
 
-        /// <summary>Flag of a job: a failure of the work ends it, even with defaults=2.</summary>
+        /// <summary>Flag of a job: a failure of the work ends it.</summary>
         internal const int JobNoRetry = 256;
 
         /// <summary>
@@ -398,13 +391,6 @@ namespace ClusterGossip.Interop
         /// <summary>Number of settings.</summary>
         [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
         internal static extern UIntPtr gossip_setting_count();
-
-        /// <summary>
-        /// Finds a setting by its name, and writes its index for the functions below.
-        /// </summary>
-        [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
-        internal static extern int gossip_setting_find(
-            byte* name, UIntPtr* index, byte* errbuf, UIntPtr errbufLen);
 
         /// <summary>The name of the setting at an index below gossip_setting_count().</summary>
         [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
@@ -595,13 +581,6 @@ namespace ClusterGossip.Interop
         internal static extern int gossip_wait_synced(ulong node, int timeoutMs);
 
         /// <summary>
-        /// Explains why a wait has failed: what is missing, and what the seeds answer.
-        /// </summary>
-        [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
-        internal static extern int gossip_wait_explain(
-            ulong node, int wait, UIntPtr alive, long waitedMs, byte* errbuf, UIntPtr errbufLen);
-
-        /// <summary>
         /// Describes the node in a page of text for people: id, addresses, seeds, members, dropped
         /// packets by cause.
         /// </summary>
@@ -749,12 +728,7 @@ namespace ClusterGossip.Interop
         [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
         internal static extern int gossip_delete(ulong node, byte* key, UIntPtr keyLen);
 
-        /// <summary>Like gossip_delete, with an errbuf that names the key.</summary>
-        [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
-        internal static extern int gossip_delete_with(
-            ulong node, byte* key, UIntPtr keyLen, byte* errbuf, UIntPtr errbufLen);
-
-        /// <summary>Like gossip_delete_with.</summary>
+        /// <summary>Like gossip_delete.</summary>
         [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
         internal static extern int gossip_delete_seq(
             ulong node, byte* key, UIntPtr keyLen, ulong* seq, byte* errbuf, UIntPtr errbufLen);
@@ -846,7 +820,7 @@ namespace ClusterGossip.Interop
             byte* value, UIntPtr valueLen, byte* typeName, IntPtr* @out);
 
         /// <summary>
-        /// The sequence number: starts at 1 in each life of the member and grows with each set and
+        /// The sequence number: starts again in each life of the member and grows with each set and
         /// delete.
         /// </summary>
         [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
@@ -904,11 +878,6 @@ namespace ClusterGossip.Interop
             @out);
 
         /// <summary>Deletes a journal of this node with all its entries.</summary>
-        [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
-        internal static extern int gossip_journal_delete(
-            ulong node, byte* key, UIntPtr keyLen, byte* errbuf, UIntPtr errbufLen);
-
-        /// <summary>Like gossip_journal_delete.</summary>
         [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
         internal static extern int gossip_journal_delete_seq(
             ulong node, byte* key, UIntPtr keyLen, ulong* seq, byte* errbuf, UIntPtr errbufLen);
@@ -1071,15 +1040,6 @@ namespace ClusterGossip.Interop
         [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
         internal static extern int gossip_roster(
             ulong node, ulong* version, IntPtr* @out, byte* errbuf, UIntPtr errbufLen);
-
-        /// <summary>
-        /// Checks the arguments that name events or entries, as in gossip_subscribe, without a
-        /// node: errbuf says which of them is wrong.
-        /// </summary>
-        [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
-        internal static extern int gossip_filter_check(
-            uint kinds, byte* member, byte* key, UIntPtr keyLen, uint flags, byte* errbuf, UIntPtr
-            errbufLen);
 
         /// <summary>Subscribes a callback to events of a node.</summary>
         [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
@@ -1331,13 +1291,6 @@ namespace ClusterGossip.Interop
             ulong node, byte* key, UIntPtr keyLen, UIntPtr count, byte* tag, uint flags, UIntPtr*
             place);
 
-        /// <summary>
-        /// Fails as gossip_owners would with these arguments, and errbuf says why.
-        /// </summary>
-        [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
-        internal static extern int gossip_owners_check(
-            ulong node, UIntPtr count, byte* tag, uint flags, byte* errbuf, UIntPtr errbufLen);
-
         /// <summary>Subscribes a callback to GOSSIP_EVENT_OWNERS.</summary>
         [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
         internal static extern int gossip_owners_subscribe(
@@ -1419,13 +1372,6 @@ namespace ClusterGossip.Interop
         /// </summary>
         [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
         internal static extern int gossip_stop_jobs(ulong node, int timeoutMs);
-
-        /// <summary>
-        /// Lets the leases of plain candidates run out when the node leaves, instead of releasing
-        /// them.
-        /// </summary>
-        [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
-        internal static extern int gossip_abandon_leases(ulong node);
 
         /// <summary>Registers a scheduled job.</summary>
         [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]

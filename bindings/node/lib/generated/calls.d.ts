@@ -4,7 +4,6 @@ import * as records from "./records";
 export type Integer = number | bigint;
 export type Row = [Integer, ...string[]];
 export declare function failure(status: number, message?: string): GossipError;
-export declare function gossip_setting_find(name: string): number;
 export declare function gossip_config_new(): number;
 export declare function gossip_config_set(config: number, name: string, value: string): void;
 export declare function gossip_config_read_text(config: number, text: string): void;
@@ -62,7 +61,6 @@ export declare namespace gossip_wait_synced {
     var poll: (node: number, timeoutMs: number) => true | undefined;
     var async: (node: number, timeoutMs: number) => Promise<true | undefined>;
 }
-export declare function gossip_wait_explain(node: number, wait: number | bigint, alive: number | bigint, waitedMs: number): void;
 export declare function gossip_describe(node: number): Buffer;
 export declare function gossip_snapshot(node: number, format: number | bigint): Buffer;
 export declare function gossip_offsets(node: number): Buffer;
@@ -87,7 +85,6 @@ export declare function gossip_set_bool(node: number, key: string, value: number
 export declare function gossip_set_int(node: number, key: string, value: number | bigint): void;
 export declare function gossip_set_double(node: number, key: string, value: number): void;
 export declare function gossip_delete(node: number, key: string): void;
-export declare function gossip_delete_with(node: number, key: string): void;
 export declare function gossip_delete_seq(node: number, key: string): bigint;
 export declare function gossip_get(node: number, member: string | undefined, key: string, flags: number | bigint): records.Entry[];
 export declare function gossip_get_own(node: number, key: string): records.Entry[];
@@ -101,7 +98,6 @@ export declare function gossip_journal_get(node: number, member: string, key: st
 export declare namespace gossip_journal_get {
     var async: (node: number, member: string, key: string, after: number | bigint, max: number | bigint) => Promise<records.Entry[]>;
 }
-export declare function gossip_journal_delete(node: number, key: string): void;
 export declare function gossip_journal_delete_seq(node: number, key: string): bigint;
 export declare function gossip_merge(node: number, key: string, merge: number | bigint): records.Entry[];
 export declare function gossip_merge_queue(node: number, key: string, merge: number | bigint, queue: number, tag: number | bigint): number;
@@ -113,7 +109,6 @@ export declare namespace gossip_wait_topology {
     var async: (node: number, version: number | bigint, timeoutMs: number) => Promise<true | undefined>;
 }
 export declare function gossip_roster(node: number): [bigint, records.Entry[]];
-export declare function gossip_filter_check(kinds: number | bigint, member: string | undefined, key: string | undefined, flags: number | bigint): void;
 export declare function gossip_subscribe_queue(node: number, kinds: number | bigint, member: string | undefined, key: string | undefined, flags: number | bigint, queue: number, tag: number | bigint): number;
 export declare function gossip_subscribe_queue_with(node: number, kinds: number | bigint, member: string | undefined, key: string | undefined, flags: number | bigint, positions: string, queue: number, tag: number | bigint): number;
 export declare function gossip_unsubscribe(sub: number): void;
@@ -154,7 +149,6 @@ export declare namespace gossip_wait_held {
 }
 export declare function gossip_owners(node: number, key: string | Uint8Array, count: number | bigint, tag: string | undefined, flags: number | bigint): records.Member[];
 export declare function gossip_owns(node: number, key: string | Uint8Array, count: number | bigint, tag: string | undefined, flags: number | bigint): number;
-export declare function gossip_owners_check(node: number, count: number | bigint, tag: string | undefined, flags: number | bigint): void;
 export declare function gossip_owners_queue(node: number, tag: string | undefined, queue: number, eventTag: number | bigint): number;
 export declare function gossip_watch_leader(node: number, name: string, quorum: number | bigint, leaseMs: number): number;
 export declare function gossip_leads(watch: number): [bigint, number];
@@ -179,7 +173,6 @@ export declare namespace gossip_stop_jobs {
     var poll: (node: number, timeoutMs: number) => true | undefined;
     var async: (node: number, timeoutMs: number) => Promise<true | undefined>;
 }
-export declare function gossip_abandon_leases(node: number): void;
 export declare function gossip_watch_schedule(node: number, name: string, expression: string, timezone: string, runTimeoutMs: number, deadlineMs: number): number;
 export declare function gossip_term_slot(job: number): number;
 export declare function gossip_service_register(node: number, name: string, endpoint: string, flags: number | bigint): number;

@@ -36,7 +36,6 @@ var __importStar = (this && this.__importStar) || (function () {
 Object.defineProperty(exports, "__esModule", { value: true });
 exports.gossip_setting_flags = exports.gossip_setting_text = exports.gossip_setting_bounds = exports.gossip_setting_default = exports.gossip_setting_unit = exports.gossip_setting_type = exports.gossip_setting_name = exports.gossip_setting_count = exports.gossip_version = exports.gossip_abi_version = exports.gossip_last_error = exports.gossip_status_can_retry = exports.gossip_status_text = exports.gossip_status_name = exports.gossip_status_at = exports.gossip_status_count = void 0;
 exports.failure = failure;
-exports.gossip_setting_find = gossip_setting_find;
 exports.gossip_config_new = gossip_config_new;
 exports.gossip_config_set = gossip_config_set;
 exports.gossip_config_read_text = gossip_config_read_text;
@@ -64,7 +63,6 @@ exports.gossip_close = gossip_close;
 exports.gossip_close_nowait = gossip_close_nowait;
 exports.gossip_wait_for_members = gossip_wait_for_members;
 exports.gossip_wait_synced = gossip_wait_synced;
-exports.gossip_wait_explain = gossip_wait_explain;
 exports.gossip_describe = gossip_describe;
 exports.gossip_snapshot = gossip_snapshot;
 exports.gossip_offsets = gossip_offsets;
@@ -89,7 +87,6 @@ exports.gossip_set_bool = gossip_set_bool;
 exports.gossip_set_int = gossip_set_int;
 exports.gossip_set_double = gossip_set_double;
 exports.gossip_delete = gossip_delete;
-exports.gossip_delete_with = gossip_delete_with;
 exports.gossip_delete_seq = gossip_delete_seq;
 exports.gossip_get = gossip_get;
 exports.gossip_get_own = gossip_get_own;
@@ -100,7 +97,6 @@ exports.gossip_any_unpack = gossip_any_unpack;
 exports.gossip_append = gossip_append;
 exports.gossip_append_plain = gossip_append_plain;
 exports.gossip_journal_get = gossip_journal_get;
-exports.gossip_journal_delete = gossip_journal_delete;
 exports.gossip_journal_delete_seq = gossip_journal_delete_seq;
 exports.gossip_merge = gossip_merge;
 exports.gossip_merge_queue = gossip_merge_queue;
@@ -108,7 +104,6 @@ exports.gossip_members_get = gossip_members_get;
 exports.gossip_topology_get = gossip_topology_get;
 exports.gossip_wait_topology = gossip_wait_topology;
 exports.gossip_roster = gossip_roster;
-exports.gossip_filter_check = gossip_filter_check;
 exports.gossip_subscribe_queue = gossip_subscribe_queue;
 exports.gossip_subscribe_queue_with = gossip_subscribe_queue_with;
 exports.gossip_unsubscribe = gossip_unsubscribe;
@@ -134,7 +129,6 @@ exports.gossip_watch_free = gossip_watch_free;
 exports.gossip_wait_held = gossip_wait_held;
 exports.gossip_owners = gossip_owners;
 exports.gossip_owns = gossip_owns;
-exports.gossip_owners_check = gossip_owners_check;
 exports.gossip_owners_queue = gossip_owners_queue;
 exports.gossip_watch_leader = gossip_watch_leader;
 exports.gossip_leads = gossip_leads;
@@ -147,7 +141,6 @@ exports.gossip_term_failed = gossip_term_failed;
 exports.gossip_term_done = gossip_term_done;
 exports.gossip_job_stop = gossip_job_stop;
 exports.gossip_stop_jobs = gossip_stop_jobs;
-exports.gossip_abandon_leases = gossip_abandon_leases;
 exports.gossip_watch_schedule = gossip_watch_schedule;
 exports.gossip_term_slot = gossip_term_slot;
 exports.gossip_service_register = gossip_service_register;
@@ -224,8 +217,6 @@ const last_error_ = declare("gossip_last_error", "str", ["int32"]);
 const abi_version_ = declare("gossip_abi_version", "uint32", []);
 const version_ = declare("gossip_version", "str", []);
 const setting_count_ = declare("gossip_setting_count", "size_t", []);
-const setting_find_ = declare("gossip_setting_find", "int32", ["str", "void *", "void *",
-    "size_t"]);
 const setting_name_ = declare("gossip_setting_name", "str", ["size_t"]);
 const setting_type_ = declare("gossip_setting_type", "str", ["size_t"]);
 const setting_unit_ = declare("gossip_setting_unit", "str", ["size_t"]);
@@ -270,8 +261,6 @@ const close_nowait_ = declare("gossip_close_nowait", "int32", ["uint64"]);
 const wait_for_members_ = declare("gossip_wait_for_members", "int32", ["uint64", "size_t",
     "int32"]);
 const wait_synced_ = declare("gossip_wait_synced", "int32", ["uint64", "int32"]);
-const wait_explain_ = declare("gossip_wait_explain", "int32", ["uint64", "int32", "size_t",
-    "int64", "void *", "size_t"]);
 const describe_ = declare("gossip_describe", "int32", ["uint64", "void *"]);
 const snapshot_ = declare("gossip_snapshot", "int32", ["uint64", "int32", "void *"]);
 const offsets_ = declare("gossip_offsets", "int32", ["uint64", "void *"]);
@@ -306,8 +295,6 @@ const set_int_ = declare("gossip_set_int", "int32", ["uint64", "str", "size_t", 
 const set_double_ = declare("gossip_set_double", "int32", ["uint64", "str", "size_t", "double",
     "void *", "size_t"]);
 const delete_ = declare("gossip_delete", "int32", ["uint64", "str", "size_t"]);
-const delete_with_ = declare("gossip_delete_with", "int32", ["uint64", "str", "size_t", "void *",
-    "size_t"]);
 const delete_seq_ = declare("gossip_delete_seq", "int32", ["uint64", "str", "size_t", "void *",
     "void *", "size_t"]);
 const get_ = declare("gossip_get", "int32", ["uint64", "str", "str", "size_t", "uint32", "void *"]);
@@ -324,8 +311,6 @@ const append_plain_ = declare("gossip_append_plain", "int32", ["uint64", "str", 
     "int32", "void *", "size_t", "size_t", "void *", "void *", "size_t"]);
 const journal_get_ = declare("gossip_journal_get", "int32", ["uint64", "str", "str", "size_t",
     "uint64", "size_t", "void *"]);
-const journal_delete_ = declare("gossip_journal_delete", "int32", ["uint64", "str", "size_t",
-    "void *", "size_t"]);
 const journal_delete_seq_ = declare("gossip_journal_delete_seq", "int32", ["uint64", "str",
     "size_t", "void *", "void *", "size_t"]);
 const merge_ = declare("gossip_merge", "int32", ["uint64", "str", "size_t", "int32", "void *"]);
@@ -340,8 +325,6 @@ const topology_packed_ = declare("gossip_topology_packed", "void *", ["void *", 
 const topology_free_ = declare("gossip_topology_free", "void", ["void *"]);
 const roster_ = declare("gossip_roster", "int32", ["uint64", "void *", "void *", "void *",
     "size_t"]);
-const filter_check_ = declare("gossip_filter_check", "int32", ["uint32", "str", "str", "size_t",
-    "uint32", "void *", "size_t"]);
 const subscribe_queue_ = declare("gossip_subscribe_queue", "int32", ["uint64", "uint32", "str",
     "str", "size_t", "uint32", "uint64", "uint64", "void *"]);
 const subscribe_queue_with_ = declare("gossip_subscribe_queue_with", "int32", ["uint64",
@@ -382,8 +365,6 @@ const owners_ = declare("gossip_owners", "int32", ["uint64", "void *", "size_t",
     "uint32", "void *"]);
 const owns_ = declare("gossip_owns", "int32", ["uint64", "void *", "size_t", "size_t", "str",
     "uint32", "void *"]);
-const owners_check_ = declare("gossip_owners_check", "int32", ["uint64", "size_t", "str",
-    "uint32", "void *", "size_t"]);
 const owners_queue_ = declare("gossip_owners_queue", "int32", ["uint64", "str", "uint64",
     "uint64", "void *"]);
 const watch_leader_ = declare("gossip_watch_leader", "int32", ["uint64", "str", "size_t",
@@ -401,7 +382,6 @@ const term_failed_ = declare("gossip_term_failed", "int32", ["uint64", "uint64",
 const term_done_ = declare("gossip_term_done", "int32", ["uint64", "uint64"]);
 const job_stop_ = declare("gossip_job_stop", "int32", ["uint64"]);
 const stop_jobs_ = declare("gossip_stop_jobs", "int32", ["uint64", "int32"]);
-const abandon_leases_ = declare("gossip_abandon_leases", "int32", ["uint64"]);
 const watch_schedule_ = declare("gossip_watch_schedule", "int32", ["uint64", "str", "size_t",
     "str", "str", "int64", "int64", "void *", "void *", "size_t"]);
 const term_slot_ = declare("gossip_term_slot", "int32", ["uint64", "void *"]);
@@ -515,13 +495,6 @@ function takeTopology(object) {
     finally {
         topology_free_(object);
     }
-}
-function gossip_setting_find(name) {
-    name = (0, convert_1.cString)(name, "the name");
-    const status = setting_find_(name, out0, null, 0);
-    if (status !== 0)
-        throw failure(status, (0, exports.gossip_last_error)(status));
-    return Number(out0[0]);
 }
 function gossip_config_new() {
     const status = config_new_(out0);
@@ -783,11 +756,6 @@ gossip_wait_synced.async = async (node, timeoutMs) => {
         throw failure(status);
     return true;
 };
-function gossip_wait_explain(node, wait, alive, waitedMs) {
-    const status = wait_explain_(node, (0, convert_1.integer)(wait, -(2 ** 31), 2 ** 31, "the wait"), (0, convert_1.integer)(alive, 0, 2 ** 64, "the alive"), (0, convert_1.integer)((0, convert_1.millis)(waitedMs, "the waited"), -(2 ** 63), 2 ** 63, "the waited"), null, 0);
-    if (status !== 0)
-        throw failure(status, (0, exports.gossip_last_error)(status));
-}
 function gossip_describe(node) {
     const status = describe_(node, out0);
     if (status !== 0)
@@ -942,12 +910,6 @@ function gossip_delete(node, key) {
     if (status !== 0)
         throw failure(status, (0, exports.gossip_last_error)(status));
 }
-function gossip_delete_with(node, key) {
-    key = (0, convert_1.utf8)(key, "the key");
-    const status = delete_with_(node, key, Buffer.byteLength(key), null, 0);
-    if (status !== 0)
-        throw failure(status, (0, exports.gossip_last_error)(status));
-}
 function gossip_delete_seq(node, key) {
     key = (0, convert_1.utf8)(key, "the key");
     const status = delete_seq_(node, key, Buffer.byteLength(key), out0, null, 0);
@@ -1032,12 +994,6 @@ gossip_journal_get.async = async (node, member, key, after, max) => {
         throw failure(status);
     return takeEntries(out0[0]);
 };
-function gossip_journal_delete(node, key) {
-    key = (0, convert_1.utf8)(key, "the key");
-    const status = journal_delete_(node, key, Buffer.byteLength(key), null, 0);
-    if (status !== 0)
-        throw failure(status, (0, exports.gossip_last_error)(status));
-}
 function gossip_journal_delete_seq(node, key) {
     key = (0, convert_1.utf8)(key, "the key");
     const status = journal_delete_seq_(node, key, Buffer.byteLength(key), out0, null, 0);
@@ -1098,15 +1054,6 @@ function gossip_roster(node) {
     if (status !== 0)
         throw failure(status, (0, exports.gossip_last_error)(status));
     return [out0[0], takeEntries(out1[0])];
-}
-function gossip_filter_check(kinds, member, key, flags) {
-    if (member !== undefined)
-        member = (0, convert_1.cString)(member, "the member's id");
-    if (key !== undefined)
-        key = (0, convert_1.utf8)(key, "the key");
-    const status = filter_check_((0, convert_1.integer)(kinds, 0, 2 ** 32, "the kinds"), member, key, Buffer.byteLength(key ?? ""), (0, convert_1.integer)(flags, 0, 2 ** 32, "the flags"), null, 0);
-    if (status !== 0)
-        throw failure(status, (0, exports.gossip_last_error)(status));
 }
 function gossip_subscribe_queue(node, kinds, member, key, flags, queue, tag) {
     if (member !== undefined)
@@ -1343,13 +1290,6 @@ function gossip_owns(node, key, count, tag, flags) {
         throw failure(status, (0, exports.gossip_last_error)(status));
     return Number(out0[0]);
 }
-function gossip_owners_check(node, count, tag, flags) {
-    if (tag !== undefined)
-        tag = (0, convert_1.cString)(tag, "the tag");
-    const status = owners_check_(node, (0, convert_1.integer)(count, 0, 2 ** 64, "the owner count"), tag, (0, convert_1.integer)(flags, 0, 2 ** 32, "the flags"), null, 0);
-    if (status !== 0)
-        throw failure(status, (0, exports.gossip_last_error)(status));
-}
 function gossip_owners_queue(node, tag, queue, eventTag) {
     if (tag !== undefined)
         tag = (0, convert_1.cString)(tag, "the tag");
@@ -1475,11 +1415,6 @@ gossip_stop_jobs.async = async (node, timeoutMs) => {
         throw failure(status);
     return true;
 };
-function gossip_abandon_leases(node) {
-    const status = abandon_leases_(node);
-    if (status !== 0)
-        throw failure(status, (0, exports.gossip_last_error)(status));
-}
 function gossip_watch_schedule(node, name, expression, timezone, runTimeoutMs, deadlineMs) {
     name = (0, convert_1.utf8)(name, "the name");
     expression = (0, convert_1.cString)(expression, "the expression");

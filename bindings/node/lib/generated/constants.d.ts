@@ -4,7 +4,6 @@ export declare const ERRBUF = 512;
 export declare const ABI_VERSION = 1;
 export declare const SETTING_LIVE = 1;
 export declare const SETTING_SECRET = 2;
-export declare const JOIN_DEFAULTS = 2;
 export declare const JOIN_TIMEOUT_MS = 15000;
 export declare const FORMAT_PROTOBUF = 1;
 export declare const FORMAT_JSON = 2;
@@ -221,8 +220,8 @@ export interface GetFlags {
      */
     synced?: boolean;
     /**
-     * Flag of gossip_get with GOSSIP_GET_SHARED: if the node has defaults=2, a text that spells a
-     * boolean or a number, such as "false", is returned as that value.
+     * Flag of gossip_get with GOSSIP_GET_SHARED: a text that spells a boolean or a number, such as
+     * "false", is returned as that value.
      */
     parsed?: boolean;
 }
@@ -236,10 +235,10 @@ export interface JobFlags {
     /**
      * Flag of a job: a failure of the work does not end it. The node logs the failure, releases the
      * lease, and campaigns again after a backoff of 1 s that doubles up to 30 s. It has no effect
-     * together with GOSSIP_JOB_ONCE. With defaults=2, this is the default.
+     * together with GOSSIP_JOB_ONCE. This is the default.
      */
     retry?: boolean;
-    /** Flag of a job: a failure of the work ends it, even with defaults=2. */
+    /** Flag of a job: a failure of the work ends it. */
     noRetry?: boolean;
 }
 export declare const jobFlags: (options: JobFlags) => number;

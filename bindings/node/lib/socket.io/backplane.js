@@ -2,7 +2,6 @@
 "use strict";
 Object.defineProperty(exports, "__esModule", { value: true });
 exports.Backplane = void 0;
-const config_1 = require("../config");
 const convert_1 = require("../convert");
 const errors_1 = require("../errors");
 const constants_1 = require("../generated/constants");
@@ -66,7 +65,7 @@ class Backplane {
         if (!node)
             this.warnings = this.node.changes({ kinds: ["warning"] });
         if (!this.writeOnly)
-            this.listen(ordered ?? (0, config_1.hasJoinDefaults)(this.node.handle));
+            this.listen(ordered ?? true);
     }
     attach(namespace, receiver) {
         this.receivers.set(namespace, receiver);
@@ -95,9 +94,8 @@ class Backplane {
         this.hasDropped = this.hasChangedRooms = false;
         try {
             // A job's exit would lose a room change, so it waits for unreachable servers to return.
-            if (mayLoseChange && (0, config_1.hasJoinDefaults)(this.node.handle)) {
+            if (mayLoseChange)
                 await (0, wait_1.waitFor)(this.node.handle, constants_1.WAIT_RECEIVED, 1, { timeout });
-            }
             await (0, wait_1.waitFor)(this.node.handle, constants_1.WAIT_RECEIVED, 0, { timeout });
             return isComplete;
         }
@@ -219,7 +217,7 @@ class Backplane {
         if (command[0] === "page")
             return this.replies.page(command[1], command[2]);
         const values = await this.receivers.get(namespace)?.execute(command, sender);
-        return this.replies.encode((values ?? []), command.at(-1) === replies_1.EXTENDED);
+        return this.replies.encode((values ?? []));
     }
     logWarning = ({ text }) => this.warn("warning", text);
     report = (error) => {

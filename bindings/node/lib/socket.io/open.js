@@ -40,7 +40,6 @@ const node_crypto_1 = require("node:crypto");
 const node_worker_threads_1 = require("node:worker_threads");
 const config_1 = require("../config");
 const c = __importStar(require("../generated/calls"));
-const constants_1 = require("../generated/constants");
 const node_1 = require("../node");
 /**
  * Emitters in worker threads share a node that stays open until the process exits.
@@ -48,10 +47,8 @@ const node_1 = require("../node");
  */
 function openNode(options, writeOnly) {
     const settings = { backplane: true, ...options };
-    const level = Number(options.defaults ?? process.env.CLUSTER_GOSSIP_DEFAULTS);
-    if (writeOnly && level >= constants_1.JOIN_DEFAULTS && !process.env.CLUSTER_GOSSIP_REQUIRE_PEER) {
+    if (writeOnly && !process.env.CLUSTER_GOSSIP_REQUIRE_PEER)
         settings.requirePeer ??= true;
-    }
     if (node_worker_threads_1.isMainThread || !writeOnly)
         return new node_1.Node(settings, { env: true });
     const variables = Object.entries(process.env).filter(([key]) => key.startsWith("CLUSTER_GOSSIP_"));

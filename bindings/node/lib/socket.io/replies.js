@@ -5,10 +5,11 @@ exports.Replies = exports.REQUEST_MAX_MS = exports.EXTENDED = void 0;
 exports.decodeReply = decodeReply;
 // The replies to requests. A reply is normally a list of values.
 //
-// A request that ends with `EXTENDED` also accepts two other forms, which older adapters would drop:
+// It has two other forms:
 // `{ empty: true }` stands for `[undefined]`, which JSON turns into `[null]`, and `{ id, size }`
 // stands for a list that exceeds the size limit. The caller fetches that list page by page.
 const node_crypto_1 = require("node:crypto");
+/** Ends every request. Servers of release 0.4 use the two other forms only if they see it. */
 exports.EXTENDED = "extended-replies";
 /** The library's limit for the duration of a request. */
 exports.REQUEST_MAX_MS = 60_000;
@@ -32,10 +33,10 @@ class Replies {
     constructor(parser) {
         this.parser = parser;
     }
-    encode(values, isExtended) {
+    encode(values) {
         const isEmpty = values.length === 1 && values[0] === undefined;
-        const data = this.parser.encode(isExtended && isEmpty ? { empty: true } : values);
-        if (!isExtended || data.length <= PAGE_BYTES)
+        const data = this.parser.encode(isEmpty ? { empty: true } : values);
+        if (data.length <= PAGE_BYTES)
             return data;
         const id = (0, node_crypto_1.randomUUID)();
         this.large.set(id, data);

@@ -53,8 +53,6 @@ const last_error_ = declare("gossip_last_error", "str", ["int32"]);
 const abi_version_ = declare("gossip_abi_version", "uint32", []);
 const version_ = declare("gossip_version", "str", []);
 const setting_count_ = declare("gossip_setting_count", "size_t", []);
-const setting_find_ = declare("gossip_setting_find", "int32", ["str", "void *", "void *",
-  "size_t"]);
 const setting_name_ = declare("gossip_setting_name", "str", ["size_t"]);
 const setting_type_ = declare("gossip_setting_type", "str", ["size_t"]);
 const setting_unit_ = declare("gossip_setting_unit", "str", ["size_t"]);
@@ -99,8 +97,6 @@ const close_nowait_ = declare("gossip_close_nowait", "int32", ["uint64"]);
 const wait_for_members_ = declare("gossip_wait_for_members", "int32", ["uint64", "size_t",
   "int32"]);
 const wait_synced_ = declare("gossip_wait_synced", "int32", ["uint64", "int32"]);
-const wait_explain_ = declare("gossip_wait_explain", "int32", ["uint64", "int32", "size_t",
-  "int64", "void *", "size_t"]);
 const describe_ = declare("gossip_describe", "int32", ["uint64", "void *"]);
 const snapshot_ = declare("gossip_snapshot", "int32", ["uint64", "int32", "void *"]);
 const offsets_ = declare("gossip_offsets", "int32", ["uint64", "void *"]);
@@ -135,8 +131,6 @@ const set_int_ = declare("gossip_set_int", "int32", ["uint64", "str", "size_t", 
 const set_double_ = declare("gossip_set_double", "int32", ["uint64", "str", "size_t", "double",
   "void *", "size_t"]);
 const delete_ = declare("gossip_delete", "int32", ["uint64", "str", "size_t"]);
-const delete_with_ = declare("gossip_delete_with", "int32", ["uint64", "str", "size_t", "void *",
-  "size_t"]);
 const delete_seq_ = declare("gossip_delete_seq", "int32", ["uint64", "str", "size_t", "void *",
   "void *", "size_t"]);
 const get_ = declare("gossip_get", "int32", ["uint64", "str", "str", "size_t", "uint32", "void *"]);
@@ -153,8 +147,6 @@ const append_plain_ = declare("gossip_append_plain", "int32", ["uint64", "str", 
   "int32", "void *", "size_t", "size_t", "void *", "void *", "size_t"]);
 const journal_get_ = declare("gossip_journal_get", "int32", ["uint64", "str", "str", "size_t",
   "uint64", "size_t", "void *"]);
-const journal_delete_ = declare("gossip_journal_delete", "int32", ["uint64", "str", "size_t",
-  "void *", "size_t"]);
 const journal_delete_seq_ = declare("gossip_journal_delete_seq", "int32", ["uint64", "str",
   "size_t", "void *", "void *", "size_t"]);
 const merge_ = declare("gossip_merge", "int32", ["uint64", "str", "size_t", "int32", "void *"]);
@@ -169,8 +161,6 @@ const topology_packed_ = declare("gossip_topology_packed", "void *", ["void *", 
 const topology_free_ = declare("gossip_topology_free", "void", ["void *"]);
 const roster_ = declare("gossip_roster", "int32", ["uint64", "void *", "void *", "void *",
   "size_t"]);
-const filter_check_ = declare("gossip_filter_check", "int32", ["uint32", "str", "str", "size_t",
-  "uint32", "void *", "size_t"]);
 const subscribe_queue_ = declare("gossip_subscribe_queue", "int32", ["uint64", "uint32", "str",
   "str", "size_t", "uint32", "uint64", "uint64", "void *"]);
 const subscribe_queue_with_ = declare("gossip_subscribe_queue_with", "int32", ["uint64",
@@ -211,8 +201,6 @@ const owners_ = declare("gossip_owners", "int32", ["uint64", "void *", "size_t",
   "uint32", "void *"]);
 const owns_ = declare("gossip_owns", "int32", ["uint64", "void *", "size_t", "size_t", "str",
   "uint32", "void *"]);
-const owners_check_ = declare("gossip_owners_check", "int32", ["uint64", "size_t", "str",
-  "uint32", "void *", "size_t"]);
 const owners_queue_ = declare("gossip_owners_queue", "int32", ["uint64", "str", "uint64",
   "uint64", "void *"]);
 const watch_leader_ = declare("gossip_watch_leader", "int32", ["uint64", "str", "size_t",
@@ -230,7 +218,6 @@ const term_failed_ = declare("gossip_term_failed", "int32", ["uint64", "uint64",
 const term_done_ = declare("gossip_term_done", "int32", ["uint64", "uint64"]);
 const job_stop_ = declare("gossip_job_stop", "int32", ["uint64"]);
 const stop_jobs_ = declare("gossip_stop_jobs", "int32", ["uint64", "int32"]);
-const abandon_leases_ = declare("gossip_abandon_leases", "int32", ["uint64"]);
 const watch_schedule_ = declare("gossip_watch_schedule", "int32", ["uint64", "str", "size_t",
   "str", "str", "int64", "int64", "void *", "void *", "size_t"]);
 const term_slot_ = declare("gossip_term_slot", "int32", ["uint64", "void *"]);
@@ -343,13 +330,6 @@ function takeTopology(object: bigint): records.Topology {
   } finally {
     topology_free_(object);
   }
-}
-
-export function gossip_setting_find(name: string): number {
-  name = cString(name, "the name");
-  const status: number = setting_find_(name, out0, null, 0);
-  if (status !== 0) throw failure(status, gossip_last_error(status));
-  return Number(out0[0]!);
 }
 
 export function gossip_config_new(): number {
@@ -607,14 +587,6 @@ gossip_wait_synced.async = async (node: number, timeoutMs: number) => {
   return true;
 };
 
-export function gossip_wait_explain(node: number, wait: number | bigint,
-    alive: number | bigint, waitedMs: number): void {
-  const status: number = wait_explain_(node, integer(wait, -(2 ** 31), 2 ** 31, "the wait"),
-    integer(alive, 0, 2 ** 64, "the alive"),
-    integer(millis(waitedMs, "the waited"), -(2 ** 63), 2 ** 63, "the waited"), null, 0);
-  if (status !== 0) throw failure(status, gossip_last_error(status));
-}
-
 export function gossip_describe(node: number): Buffer {
   const status: number = describe_(node, out0);
   if (status !== 0) throw failure(status, gossip_last_error(status));
@@ -784,12 +756,6 @@ export function gossip_delete(node: number, key: string): void {
   if (status !== 0) throw failure(status, gossip_last_error(status));
 }
 
-export function gossip_delete_with(node: number, key: string): void {
-  key = utf8(key, "the key");
-  const status: number = delete_with_(node, key, Buffer.byteLength(key), null, 0);
-  if (status !== 0) throw failure(status, gossip_last_error(status));
-}
-
 export function gossip_delete_seq(node: number, key: string): bigint {
   key = utf8(key, "the key");
   const status: number = delete_seq_(node, key, Buffer.byteLength(key), out0, null, 0);
@@ -884,12 +850,6 @@ gossip_journal_get.async = async (node: number,
   return takeEntries(out0[0]!);
 };
 
-export function gossip_journal_delete(node: number, key: string): void {
-  key = utf8(key, "the key");
-  const status: number = journal_delete_(node, key, Buffer.byteLength(key), null, 0);
-  if (status !== 0) throw failure(status, gossip_last_error(status));
-}
-
 export function gossip_journal_delete_seq(node: number, key: string): bigint {
   key = utf8(key, "the key");
   const status: number = journal_delete_seq_(node, key, Buffer.byteLength(key), out0, null, 0);
@@ -954,15 +914,6 @@ export function gossip_roster(node: number): [bigint, records.Entry[]] {
   const status: number = roster_(node, out0, out1, null, 0);
   if (status !== 0) throw failure(status, gossip_last_error(status));
   return [out0[0]!, takeEntries(out1[0]!)];
-}
-
-export function gossip_filter_check(kinds: number | bigint, member: string | undefined,
-    key: string | undefined, flags: number | bigint): void {
-  if (member !== undefined) member = cString(member, "the member's id");
-  if (key !== undefined) key = utf8(key, "the key");
-  const status: number = filter_check_(integer(kinds, 0, 2 ** 32, "the kinds"), member, key,
-    Buffer.byteLength(key ?? ""), integer(flags, 0, 2 ** 32, "the flags"), null, 0);
-  if (status !== 0) throw failure(status, gossip_last_error(status));
 }
 
 export function gossip_subscribe_queue(node: number, kinds: number | bigint,
@@ -1221,14 +1172,6 @@ export function gossip_owns(node: number, key: string | Uint8Array,
   return Number(out0[0]!);
 }
 
-export function gossip_owners_check(node: number, count: number | bigint,
-    tag: string | undefined, flags: number | bigint): void {
-  if (tag !== undefined) tag = cString(tag, "the tag");
-  const status: number = owners_check_(node, integer(count, 0, 2 ** 64, "the owner count"), tag,
-    integer(flags, 0, 2 ** 32, "the flags"), null, 0);
-  if (status !== 0) throw failure(status, gossip_last_error(status));
-}
-
 export function gossip_owners_queue(node: number, tag: string | undefined,
     queue: number, eventTag: number | bigint): number {
   if (tag !== undefined) tag = cString(tag, "the tag");
@@ -1365,11 +1308,6 @@ gossip_stop_jobs.async = async (node: number, timeoutMs: number) => {
   if (status !== 0) throw failure(status);
   return true;
 };
-
-export function gossip_abandon_leases(node: number): void {
-  const status: number = abandon_leases_(node);
-  if (status !== 0) throw failure(status, gossip_last_error(status));
-}
 
 export function gossip_watch_schedule(node: number, name: string, expression: string,
     timezone: string, runTimeoutMs: number, deadlineMs: number): number {

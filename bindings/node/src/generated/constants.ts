@@ -6,7 +6,6 @@ export const ERRBUF = 512;
 export const ABI_VERSION = 1;
 export const SETTING_LIVE = 0x1;
 export const SETTING_SECRET = 0x2;
-export const JOIN_DEFAULTS = 2;
 export const JOIN_TIMEOUT_MS = 15000;
 export const FORMAT_PROTOBUF = 1;
 export const FORMAT_JSON = 2;
@@ -274,8 +273,8 @@ export interface GetFlags {
    */
   synced?: boolean;
   /**
-   * Flag of gossip_get with GOSSIP_GET_SHARED: if the node has defaults=2, a text that spells a
-   * boolean or a number, such as "false", is returned as that value.
+   * Flag of gossip_get with GOSSIP_GET_SHARED: a text that spells a boolean or a number, such as
+   * "false", is returned as that value.
    */
   parsed?: boolean;
 }
@@ -299,10 +298,10 @@ export interface JobFlags {
   /**
    * Flag of a job: a failure of the work does not end it. The node logs the failure, releases the
    * lease, and campaigns again after a backoff of 1 s that doubles up to 30 s. It has no effect
-   * together with GOSSIP_JOB_ONCE. With defaults=2, this is the default.
+   * together with GOSSIP_JOB_ONCE. This is the default.
    */
   retry?: boolean;
-  /** Flag of a job: a failure of the work ends it, even with defaults=2. */
+  /** Flag of a job: a failure of the work ends it. */
   noRetry?: boolean;
 }
 export const jobFlags = (options: JobFlags): number => {

@@ -233,7 +233,7 @@ export interface Settings extends LiveSettings {
   id?: string | undefined;
   /**
    * Local address to listen on for UDP and TCP, such as :4711, 10.0.0.7:4711 or db1:4711. Default:
-   * none. Allowed: IP, name, interface or subnet, and ports.
+   * 127.0.0.1:4711-4774. Allowed: IP, name, interface or subnet, and ports.
    */
   bind?: string | undefined;
   /**
@@ -318,7 +318,7 @@ export interface Settings extends LiveSettings {
   registry?: string | undefined;
   /**
    * How long messages are still queued for a listener that was declared dead without evidence that
-   * its process has exited. Default: 0ms. Allowed: 0ms..24h.
+   * its process has exited. Default: 90s. Allowed: 0ms..24h.
    */
   messageGrace?: number | string | undefined;
   /**
@@ -326,7 +326,10 @@ export interface Settings extends LiveSettings {
    * this setting. Default: off. Allowed: on off.
    */
   requirePeer?: boolean | undefined;
-  /** Level of the default behavior. Default: 1. Allowed: 1..2. */
+  /**
+   * Selects the defaults, of which there is only one set, so no program needs it. Default: 2.
+   * Allowed: 2..2.
+   */
   defaults?: number | undefined;
   /**
    * File that holds the secret, such as a Docker or Kubernetes secret, as an alternative to secret.

@@ -4,7 +4,6 @@
 // those clients wait until the cluster knows of the new listener.
 import type { Changes } from "../changes";
 import type { AttachedNode } from "../cluster";
-import { hasJoinDefaults } from "../config";
 import { callable, integer, invalid } from "../convert";
 import { attempt, GossipError, tolerate } from "../errors";
 import { WAIT_ORDERED, WAIT_RECEIVED } from "../generated/constants";
@@ -17,7 +16,7 @@ import { openNode } from "./open";
 import type { AdapterOptions } from "./options";
 import { failAtExit, Outbox, READY_TIMEOUT_MS } from "./outbox";
 import { jsonParser, type Parser } from "./parser";
-import { EXTENDED, Replies, REQUEST_MAX_MS } from "./replies";
+import { Replies, REQUEST_MAX_MS } from "./replies";
 import { Request, type Responses } from "./requests";
 
 interface Receiver {
@@ -73,7 +72,7 @@ export class Backplane {
     if (!node && this.node instanceof Node) this.ownNode = this.node;
     this.outbox = new Outbox(this.node.handle);
     if (!node) this.warnings = this.node.changes({ kinds: ["warning"] });
-    if (!this.writeOnly) this.listen(ordered ?? hasJoinDefaults(this.node.handle));
+    if (!this.writeOnly) this.listen(ordered ?? true);
   }
 
   attach(namespace: string, receiver: Receiver): void {
@@ -103,9 +102,7 @@ export class Backplane {
     this.hasDropped = this.hasChangedRooms = false;
     try {
       // A job's exit would lose a room change, so it waits for unreachable servers to return.
-      if (mayLoseChange && hasJoinDefaults(this.node.handle)) {
-        await waitFor(this.node.handle, WAIT_RECEIVED, 1, { timeout });
-      }
+      if (mayLoseChange) await waitFor(this.node.handle, WAIT_RECEIVED, 1, { timeout });
       await waitFor(this.node.handle, WAIT_RECEIVED, 0, { timeout });
       return isComplete;
     } catch (error) {
@@ -243,7 +240,7 @@ export class Backplane {
   private async answer(namespace: string, command: Command, sender: string): Promise<Uint8Array> {
     if (command[0] === "page") return this.replies.page(command[1], command[2]);
     const values = await this.receivers.get(namespace)?.execute(command, sender);
-    return this.replies.encode((values ?? []) as unknown[], command.at(-1) === EXTENDED);
+    return this.replies.encode((values ?? []) as unknown[]);
   }
 
   private readonly logWarning = ({ text }: Change) => this.warn("warning", text);

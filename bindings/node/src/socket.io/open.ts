@@ -4,7 +4,6 @@ import { isMainThread } from "node:worker_threads";
 import type { AttachedNode } from "../cluster";
 import { asPairs, open } from "../config";
 import * as c from "../generated/calls";
-import { JOIN_DEFAULTS } from "../generated/constants";
 import type { Settings } from "../generated/settings";
 import { Node } from "../node";
 
@@ -14,10 +13,7 @@ import { Node } from "../node";
  */
 export function openNode(options: Settings, writeOnly: boolean): AttachedNode {
   const settings = { backplane: true, ...options };
-  const level = Number(options.defaults ?? process.env.CLUSTER_GOSSIP_DEFAULTS);
-  if (writeOnly && level >= JOIN_DEFAULTS && !process.env.CLUSTER_GOSSIP_REQUIRE_PEER) {
-    settings.requirePeer ??= true;
-  }
+  if (writeOnly && !process.env.CLUSTER_GOSSIP_REQUIRE_PEER) settings.requirePeer ??= true;
   if (isMainThread || !writeOnly) return new Node(settings, { env: true });
   const variables = Object.entries(process.env).filter(([key]) =>
     key.startsWith("CLUSTER_GOSSIP_"),

@@ -12,8 +12,8 @@ export interface AdapterOptions extends Settings {
   /** For a process without clients: it receives no events, and is not kept alive. */
   writeOnly?: boolean;
   /**
-   * Handles the events that have arrived before each broadcast. See `waitDelivered`. It is on by
-   * default with `defaults: 2`.
+   * Handles the events that have arrived before each broadcast. See `waitDelivered`. The default is
+   * true.
    */
   ordered?: boolean;
   /** Called when this server's clients may have missed events, as after a long outage. */

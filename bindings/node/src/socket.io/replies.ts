@@ -1,11 +1,12 @@
 // The replies to requests. A reply is normally a list of values.
 //
-// A request that ends with `EXTENDED` also accepts two other forms, which older adapters would drop:
+// It has two other forms:
 // `{ empty: true }` stands for `[undefined]`, which JSON turns into `[null]`, and `{ id, size }`
 // stands for a list that exceeds the size limit. The caller fetches that list page by page.
 import { randomUUID } from "node:crypto";
 import type { Parser } from "./parser";
 
+/** Ends every request. Servers of release 0.4 use the two other forms only if they see it. */
 export const EXTENDED = "extended-replies";
 /** The library's limit for the duration of a request. */
 export const REQUEST_MAX_MS = 60_000;
@@ -29,10 +30,10 @@ export class Replies {
 
   constructor(private readonly parser: Parser) {}
 
-  encode(values: unknown[], isExtended: boolean): Uint8Array {
+  encode(values: unknown[]): Uint8Array {
     const isEmpty = values.length === 1 && values[0] === undefined;
-    const data = this.parser.encode(isExtended && isEmpty ? { empty: true } : values);
-    if (!isExtended || data.length <= PAGE_BYTES) return data;
+    const data = this.parser.encode(isEmpty ? { empty: true } : values);
+    if (data.length <= PAGE_BYTES) return data;
     const id = randomUUID();
     this.large.set(id, data);
     setTimeout(() => this.large.delete(id), REQUEST_MAX_MS).unref();

@@ -48,7 +48,7 @@ from ._views import View
 from ._watch import Consensus, Holders
 from .errors import GossipError
 
-__version__ = "0.4.0"
+__version__ = "0.5.0"
 
 # Without the error classes: `import *` would hide the builtin TimeoutError.
 __all__ = [

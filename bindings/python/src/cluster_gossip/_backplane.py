@@ -17,7 +17,7 @@ from ._feeds import Changes
 from ._node import Node
 from ._options import Settings
 from ._records import Change
-from ._settings import UNSET, encode, takes_secrets
+from ._settings import encode, takes_secrets
 from ._watch import Watch, goal
 
 logger = logging.getLogger("cluster_gossip")
@@ -58,7 +58,7 @@ class Backplane:
         write_only: bool = False,
     ) -> None:
         # A string such as "false" from an environment variable would count as true.
-        if ordered is not UNSET and not isinstance(ordered, bool):
+        if not isinstance(ordered, bool):
             raise TypeError(f"ordered must be True or False, got {ordered!r}")
         if unknown := ", ".join(sorted(settings.keys() - Settings.__annotations__.keys())):
             raise TypeError(
@@ -73,11 +73,8 @@ class Backplane:
                 "the cluster name is missing: set the option cluster, or CLUSTER_GOSSIP_CLUSTER, "
                 "to a name that is unique to this application"
             )
-        self._is_level_2 = _is_level_2(node, settings)
-        self.is_ordered = self._is_level_2 if ordered is UNSET else ordered
-        self._requires_peer = (
-            write_only and self._is_level_2 and not os.getenv("CLUSTER_GOSSIP_REQUIRE_PEER")
-        )
+        self.is_ordered = ordered
+        self._requires_peer = write_only and not os.getenv("CLUSTER_GOSSIP_REQUIRE_PEER")
         self._node = node
         self._settings = {"backplane": True, **settings} if node is None else None
         if node is not None:
@@ -189,7 +186,7 @@ class Backplane:
                 await goal(self.node(), _constants.WAIT_RECEIVED, 1).wait_once_async(TIMEOUT)
 
     def _is_job(self) -> bool:
-        return self._is_level_2 and self.node().setting("require_peer") == "on"
+        return self.node().setting("require_peer") == "on"
 
 
 @contextmanager
@@ -209,13 +206,6 @@ def _wait_green(node: Node, watch: Watch) -> None:
                 watch.look(_constants.WATCH_BRIEF, 0)
                 return
             events.take()
-
-
-def _is_level_2(node: Node | None, settings: Mapping[str, Any]) -> bool:
-    """Reads the level without opening a node. The library rejects an invalid level later."""
-    given = settings.get("defaults") or os.getenv("CLUSTER_GOSSIP_DEFAULTS", "")
-    level = str(given if node is None else node.setting("defaults")).strip()
-    return level.isdecimal() and int(level) >= _constants.JOIN_DEFAULTS
 
 
 @takes_secrets

@@ -13,16 +13,6 @@ from ._marshal import Id, Path, Row
 from ._records import Change, Entry, Member, Topology
 
 
-# Finds a setting by its name, and writes its index for the functions below.
-def gossip_setting_find(name: str) -> int:
-    library = load()
-    index = ctypes.c_size_t()
-    status = library.gossip_setting_find(_marshal.c_text("the name", name), index, None, 0)
-    if status:
-        raise _marshal.error(status)
-    return index.value
-
-
 # Makes a configuration with all settings at their defaults.
 def gossip_config_new(out: ctypes.c_uint64) -> None:
     library = load()
@@ -319,20 +309,6 @@ def gossip_wait_synced(node: Id, timeout_ms: int) -> None:
         return status
 
     status = _green.wait(call, timeout_ms)
-    if status:
-        raise _marshal.error(status)
-
-
-# Explains why a wait has failed: what is missing, and what the seeds answer.
-def gossip_wait_explain(node: Id, wait: int, alive: int, waited_ms: int) -> None:
-    library = load()
-    if type(wait) is not int or not 0 <= wait < 1 << 30:
-        wait = _marshal.integer("wait", wait, ctypes.c_int32)
-    if type(alive) is not int or not 0 <= alive < 1 << 30:
-        alive = _marshal.integer("alive", alive, ctypes.c_size_t)
-    if type(waited_ms) is not int or not 0 <= waited_ms < 1 << 30:
-        waited_ms = _marshal.integer("waited_ms", waited_ms, ctypes.c_int64)
-    status = library.gossip_wait_explain(node, wait, alive, waited_ms, None, 0)
     if status:
         raise _marshal.error(status)
 
@@ -726,19 +702,7 @@ def gossip_delete(node: Id, key: str | bytes) -> None:
         raise _marshal.error(status)
 
 
-# Like gossip_delete, with an errbuf that names the key.
-def gossip_delete_with(node: Id, key: str | bytes) -> None:
-    library = load()
-    if type(key) is str:
-        key = key.encode()
-    elif type(key) is not bytes:
-        key = _marshal.c_bytes("the key", key)
-    status = library.gossip_delete_with(node, key, len(key), None, 0)
-    if status:
-        raise _marshal.error(status)
-
-
-# Like gossip_delete_with.
+# Like gossip_delete.
 def gossip_delete_seq(node: Id, key: str | bytes) -> int:
     library = load()
     if type(key) is str:
@@ -930,18 +894,6 @@ def gossip_journal_get(
 
 
 # Deletes a journal of this node with all its entries.
-def gossip_journal_delete(node: Id, key: str | bytes) -> None:
-    library = load()
-    if type(key) is str:
-        key = key.encode()
-    elif type(key) is not bytes:
-        key = _marshal.c_bytes("the key", key)
-    status = library.gossip_journal_delete(node, key, len(key), None, 0)
-    if status:
-        raise _marshal.error(status)
-
-
-# Like gossip_journal_delete.
 def gossip_journal_delete_seq(node: Id, key: str | bytes) -> int:
     library = load()
     if type(key) is str:
@@ -1061,36 +1013,6 @@ def gossip_roster(node: Id) -> tuple[int, list[Entry]]:
     finally:
         library.gossip_entries_free(out)
     return version.value, _packed.entries(data)
-
-
-# Checks the arguments that name events or entries, as in gossip_subscribe, without a node: errbuf
-# says which of them is wrong.
-def gossip_filter_check(
-    kinds: int,
-    member: str | None,
-    key: str | bytes | None,
-    flags: int,
-) -> None:
-    library = load()
-    if type(kinds) is not int or not 0 <= kinds < 1 << 30:
-        kinds = _marshal.integer("kinds", kinds, ctypes.c_uint32)
-    if type(key) is str:
-        key = key.encode()
-    elif type(key) is not bytes and key is not None:
-        key = _marshal.c_bytes("the key", key)
-    if type(flags) is not int or not 0 <= flags < 1 << 30:
-        flags = _marshal.integer("flags", flags, ctypes.c_uint32)
-    status = library.gossip_filter_check(
-        kinds,
-        None if member is None else _marshal.c_text("the member's id", member),
-        key,
-        len(key or b""),
-        flags,
-        None,
-        0,
-    )
-    if status:
-        raise _marshal.error(status)
 
 
 # Subscribes a queue to events of a node.
@@ -1560,25 +1482,6 @@ def gossip_owns(node: Id, key: str | bytes, count: int, tag: str | None, flags: 
     return place.value
 
 
-# Fails as gossip_owners would with these arguments, and errbuf says why.
-def gossip_owners_check(node: Id, count: int, tag: str | None, flags: int) -> None:
-    library = load()
-    if type(count) is not int or not 0 <= count < 1 << 30:
-        count = _marshal.integer("count", count, ctypes.c_size_t)
-    if type(flags) is not int or not 0 <= flags < 1 << 30:
-        flags = _marshal.integer("flags", flags, ctypes.c_uint32)
-    status = library.gossip_owners_check(
-        node,
-        count,
-        None if tag is None else _marshal.c_tag(tag),
-        flags,
-        None,
-        0,
-    )
-    if status:
-        raise _marshal.error(status)
-
-
 # Subscribes a queue, as gossip_owners_subscribe; each event carries `event_tag`.
 def gossip_owners_queue(
     node: Id,
@@ -1782,14 +1685,6 @@ def gossip_stop_jobs(node: Id, timeout_ms: int) -> None:
         return status
 
     status = _green.wait(call, timeout_ms)
-    if status:
-        raise _marshal.error(status)
-
-
-# Lets the leases of plain candidates run out when the node leaves, instead of releasing them.
-def gossip_abandon_leases(node: Id) -> None:
-    library = load()
-    status = library.gossip_abandon_leases(node)
     if status:
         raise _marshal.error(status)
 

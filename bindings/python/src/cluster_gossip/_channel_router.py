@@ -8,8 +8,7 @@
 | PREFIX:m:PROCESS | The same, for membership changes  | [is_added, group, channel]       |
 
 A membership change is a plain message, so it keeps its place among the sender's other messages, and
-survives an outage. Older layers send it as a request. Two more payloads have the form of a removal
-that changes nothing, so that older layers accept them:
+survives an outage. Two more payloads have the same form:
 
 - The request [False, group, ""] is answered once the preceding change has taken effect.
 - The message [False, "", channel] reports that the channel may have joined a group too late.
@@ -355,7 +354,6 @@ class Router:
         name = fields[1]
         self._reader.catch_up()
         with self._lock:
-            self._change_membership(*fields)
             if error := self._failed_additions.pop(name, None):
                 raise error
             group = self._groups.get(name)

@@ -73,14 +73,12 @@ ERR_EXCLUDED = -28
 ERR_NOT_READY = -29
 #: The handler of the request returned an error.
 ERR_REQUEST_FAILED = -30
-#: Version of this interface. While it stays the same, functions are added but never changed.
+#: Version of this interface. While it stays the same, no function changes its signature.
 ABI_VERSION = 1
 #: Flag of a setting: gossip_reconfigure can change it while the node is open.
 SETTING_LIVE = 0x1
 #: Flag of a setting: its value is never shown.
 SETTING_SECRET = 0x2
-#: The value of the setting `defaults` with which a binding's `join` opens its node.
-JOIN_DEFAULTS = 2
 #: The time for which `join` waits until its node is synced.
 JOIN_TIMEOUT_MS = 15000
 #: Format: the protobuf message cluster.gossip.GossipState, as Proto.Actor encodes it.
@@ -89,8 +87,8 @@ FORMAT_PROTOBUF = 1
 FORMAT_JSON = 2
 #: Format: the text format of Prometheus.
 FORMAT_PROMETHEUS = 3
-#: Value of `wait` in gossip_watch_node and gossip_wait_explain: at least `number` members are
-#: alive, as in gossip_wait_for_members.
+#: Value of `wait` in gossip_watch_node: at least `number` members are alive, as in
+#: gossip_wait_for_members.
 WAIT_MEMBERS = 1
 #: Value of `wait`: the node is synced, as in gossip_wait_synced.
 WAIT_SYNCED = 2
@@ -122,8 +120,8 @@ WAIT_SEND_ROOM = 11
 #: Value of `wait`: the responsive receivers have queued every message sent before the watch began,
 #: so it precedes later messages of any member. A receiver that is silent for 250 ms is skipped.
 WAIT_DELIVERED = 12
-#: Value of `wait`: like GOSSIP_WAIT_DELIVERED, but only for the listeners of the topic `name`. With
-#: defaults=2, it also skips a receiver that has held up sends for 250 ms, as on a slow link.
+#: Value of `wait`: like GOSSIP_WAIT_DELIVERED, but only for the listeners of the topic `name`. It
+#: also skips a receiver that has held up sends for 250 ms, as on a slow link.
 WAIT_ORDERED = 13
 #: Value of `wait`: the messages sent before the watch began no longer depend on this node. It ends
 #: with GOSSIP_ERR_NOT_FOUND if they are dropped for a member that may still run. With `number` 0,
@@ -142,8 +140,8 @@ GET_SHARED = 0x4
 #: Flag of gossip_get: fail with GOSSIP_ERR_NOT_READY unless the node is synced, instead of
 #: returning a partial result.
 GET_SYNCED = 0x8
-#: Flag of gossip_get with GOSSIP_GET_SHARED: if the node has defaults=2, a text that spells a
-#: boolean or a number, such as "false", is returned as that value.
+#: Flag of gossip_get with GOSSIP_GET_SHARED: a text that spells a boolean or a number, such as
+#: "false", is returned as that value.
 GET_PARSED = 0x10
 #: Flag of gossip_set_with and gossip_set_plain: write nothing if the entry already has this type
 #: and value, and neither has a time to live.
@@ -230,9 +228,9 @@ LEADER_ENDED = 2
 JOB_ONCE = 1
 #: Flag of a job: a failure of the work does not end it. The node logs the failure, releases the
 #: lease, and campaigns again after a backoff of 1 s that doubles up to 30 s. It has no effect
-#: together with GOSSIP_JOB_ONCE. With defaults=2, this is the default.
+#: together with GOSSIP_JOB_ONCE. This is the default.
 JOB_RETRY = 2
-#: Flag of a job: a failure of the work ends it, even with defaults=2.
+#: Flag of a job: a failure of the work ends it.
 JOB_NO_RETRY = 256
 #: Flag of gossip_service_register: you confirm the endpoint's health with gossip_service_report.
 SERVICE_CHECKED = 1

@@ -3,10 +3,9 @@
 from __future__ import annotations
 
 from . import _calls, _termination
-from ._constants import JOB_NO_RETRY, JOB_ONCE, JOB_RETRY
+from ._constants import JOB_NO_RETRY, JOB_ONCE
 from ._leader import Candidacy, LeaseLostError, Quorum, election
 from ._leader_job import AsyncWork, LeaderJob, Work
-from ._settings import UNSET
 from ._state import State
 from ._times import Seconds, milliseconds
 
@@ -22,16 +21,16 @@ class Elections(State):
         quorum: Quorum = "auto",
         lease: Seconds = 3,
         watchdog: Seconds | None = None,
-        retry: bool = UNSET,
+        retry: bool = True,
     ) -> None:
         """Calls ``work(lead)`` whenever this node leads, until the node leaves or is closed.
 
         The work runs on this thread, and must return promptly when ``lead.wait_end()`` returns
         True. The node then releases the lease and campaigns again, also after a ban is lifted.
 
-        An exception of the work is logged. With ``retry``, the node then campaigns again after a
-        backoff of 1 s that doubles up to 30 s. Otherwise the exception ends the call, unless the
-        term was already lost. ``retry`` is on by default with ``defaults=2``, as after ``join``.
+        An exception of the work is logged. The node then campaigns again after a backoff of 1 s
+        that doubles up to 30 s. With ``retry=False``, the exception ends the call instead, unless
+        the term was already lost.
 
         With ``watchdog``, the term ends if ``lead.report_progress()`` is not called for that long.
         For periodic work, prefer :meth:`schedule`.
@@ -46,7 +45,7 @@ class Elections(State):
         quorum: Quorum = "auto",
         lease: Seconds = 3,
         watchdog: Seconds | None = None,
-        retry: bool = UNSET,
+        retry: bool = True,
     ) -> None:
         """Like :meth:`run_as_leader`, but runs the work in a task that ends with its term.
 
@@ -100,10 +99,10 @@ class Elections(State):
         quorum: Quorum = "auto",
         lease: Seconds = 3,
         watchdog: Seconds | None = None,
-        retry: bool = UNSET,
+        retry: bool = True,
     ) -> LeaderJob:
         """Starts to campaign like :meth:`run_as_leader`, and returns a job to run and stop."""
-        flags = 0 if retry is UNSET else JOB_RETRY if retry else JOB_NO_RETRY
+        flags = 0 if retry else JOB_NO_RETRY
         return self._job(election(name, quorum, lease), watchdog, flags, None)
 
     def _job(
@@ -116,6 +115,5 @@ class Elections(State):
         name, _, lease_ms = encoded
         watchdog_ms = milliseconds("watchdog", watchdog)
         watch = Candidacy(self, _calls.gossip_watch_job, *encoded, watchdog_ms, flags)
-        is_default = not flags and int(_calls.gossip_setting_get(self._id, "defaults")) > 1
-        retry = is_default or bool(flags & JOB_RETRY)
+        retry = not flags & (JOB_ONCE | JOB_NO_RETRY)
         return LeaderJob(watch, name, lease_ms / 1000, timeout, retry=retry)

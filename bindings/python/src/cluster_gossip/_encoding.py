@@ -36,9 +36,7 @@ def encode(value: object) -> Tuple[int, bytes, str]:
         try:
             return _constants.VALUE_INT, _INT.pack(value), ""
         except struct.error:
-            raise OverflowError(
-                f"{value} does not fit in a signed 64-bit integer"
-            ) from None
+            raise OverflowError(f"{value} does not fit in a signed 64-bit integer") from None
     if isinstance(value, float):
         return _constants.VALUE_DOUBLE, _DOUBLE.pack(value), ""
     if isinstance(value, str):
@@ -50,7 +48,7 @@ def encode(value: object) -> Tuple[int, bytes, str]:
         return _constants.VALUE_JSON, text.encode(), ""
     if hasattr(type(value), "SerializeToString") and hasattr(value, "DESCRIPTOR"):
         message: AnyType = value
-        # A value is an Any already, so packing another one would hide its type from old readers.
+        # A value is an Any already, so packing another one would hide its type URL.
         is_packed = message.DESCRIPTOR.full_name == ANY_NAME
         return encode(Any(message.type_url, message.value) if is_packed else pack(message))
     raise TypeError(

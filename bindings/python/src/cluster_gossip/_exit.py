@@ -24,8 +24,6 @@ def _end_child() -> None:
     # Waits for the threads that may still use a node, as multiprocessing would do next.
     getattr(threading, "_shutdown", tuple)()
     for node in list(nodes):
-        # Daemon threads may still be working as the leader.
-        node._library.gossip_abandon_leases(node._id)
         with contextlib.suppress(GossipError):
             node.leave()
 

@@ -39,8 +39,6 @@ FUNCTIONS: Dict[str, Tuple[Any, Tuple[Any, ...]]] = {
     "gossip_version": (c_char_p, ()),
     # Number of settings.
     "gossip_setting_count": (c_size_t, ()),
-    # Finds a setting by its name, and writes its index for the functions below.
-    "gossip_setting_find": (c_int32, (c_char_p, POINTER(c_size_t), c_void_p, c_size_t)),
     # The name of the setting at an index below gossip_setting_count().
     "gossip_setting_name": (c_char_p, (c_size_t,)),
     # The form of the setting's value.
@@ -116,8 +114,6 @@ FUNCTIONS: Dict[str, Tuple[Any, Tuple[Any, ...]]] = {
     # Waits until this node's view is complete: it has matched the view of a synced member, or the
     # node has bootstrapped a new cluster.
     "gossip_wait_synced": (c_int32, (c_uint64, c_int32)),
-    # Explains why a wait has failed: what is missing, and what the seeds answer.
-    "gossip_wait_explain": (c_int32, (c_uint64, c_int32, c_size_t, c_int64, c_void_p, c_size_t)),
     # Describes the node in a page of text for people: id, addresses, seeds, members, dropped
     # packets by cause.
     "gossip_describe": (c_int32, (c_uint64, POINTER(c_void_p))),
@@ -207,9 +203,7 @@ FUNCTIONS: Dict[str, Tuple[Any, Tuple[Any, ...]]] = {
     "gossip_set_double": (c_int32, (c_uint64, c_char_p, c_size_t, c_double, c_void_p, c_size_t)),
     # Deletes one of this node's entries.
     "gossip_delete": (c_int32, (c_uint64, c_char_p, c_size_t)),
-    # Like gossip_delete, with an errbuf that names the key.
-    "gossip_delete_with": (c_int32, (c_uint64, c_char_p, c_size_t, c_void_p, c_size_t)),
-    # Like gossip_delete_with.
+    # Like gossip_delete.
     "gossip_delete_seq": (
         c_int32,
         (c_uint64, c_char_p, c_size_t, POINTER(c_uint64), c_void_p, c_size_t),
@@ -250,7 +244,7 @@ FUNCTIONS: Dict[str, Tuple[Any, Tuple[Any, ...]]] = {
     # Unpacks a value whose type is itself google.protobuf.Any, because its writer has packed the
     # message twice.
     "gossip_any_unpack": (c_int32, (c_void_p, c_size_t, c_char_p, POINTER(c_void_p))),
-    # The sequence number: starts at 1 in each life of the member and grows with each set and
+    # The sequence number: starts again in each life of the member and grows with each set and
     # delete.
     "gossip_entry_seq": (c_uint64, (c_void_p,)),
     # 1 if entries before this one are missing, because they have left their journal or never
@@ -301,8 +295,6 @@ FUNCTIONS: Dict[str, Tuple[Any, Tuple[Any, ...]]] = {
         (c_uint64, c_char_p, c_char_p, c_size_t, c_uint64, c_size_t, POINTER(c_void_p)),
     ),
     # Deletes a journal of this node with all its entries.
-    "gossip_journal_delete": (c_int32, (c_uint64, c_char_p, c_size_t, c_void_p, c_size_t)),
-    # Like gossip_journal_delete.
     "gossip_journal_delete_seq": (
         c_int32,
         (c_uint64, c_char_p, c_size_t, POINTER(c_uint64), c_void_p, c_size_t),
@@ -387,12 +379,6 @@ FUNCTIONS: Dict[str, Tuple[Any, Tuple[Any, ...]]] = {
     "gossip_roster": (
         c_int32,
         (c_uint64, POINTER(c_uint64), POINTER(c_void_p), c_void_p, c_size_t),
-    ),
-    # Checks the arguments that name events or entries, as in gossip_subscribe, without a node:
-    # errbuf says which of them is wrong.
-    "gossip_filter_check": (
-        c_int32,
-        (c_uint32, c_char_p, c_char_p, c_size_t, c_uint32, c_void_p, c_size_t),
     ),
     # Subscribes a callback to events of a node.
     "gossip_subscribe": (
@@ -570,8 +556,6 @@ FUNCTIONS: Dict[str, Tuple[Any, Tuple[Any, ...]]] = {
         c_int32,
         (c_uint64, c_void_p, c_size_t, c_size_t, c_char_p, c_uint32, POINTER(c_size_t)),
     ),
-    # Fails as gossip_owners would with these arguments, and errbuf says why.
-    "gossip_owners_check": (c_int32, (c_uint64, c_size_t, c_char_p, c_uint32, c_void_p, c_size_t)),
     # Subscribes a callback to GOSSIP_EVENT_OWNERS.
     "gossip_owners_subscribe": (
         c_int32,
@@ -638,8 +622,6 @@ FUNCTIONS: Dict[str, Tuple[Any, Tuple[Any, ...]]] = {
     "gossip_job_stop": (c_int32, (c_uint64,)),
     # Withdraws the endpoints of a node that is about to leave, stops its jobs, and waits for them.
     "gossip_stop_jobs": (c_int32, (c_uint64, c_int32)),
-    # Lets the leases of plain candidates run out when the node leaves, instead of releasing them.
-    "gossip_abandon_leases": (c_int32, (c_uint64,)),
     # Registers a scheduled job.
     "gossip_watch_schedule": (
         c_int32,

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any, Generator
 
-from . import _calls, _constants, _withdrawal
+from . import _constants, _withdrawal
 from ._node import Node
 from ._settings import encode, takes_secrets
 from ._threads import running_loop
@@ -69,9 +69,8 @@ def join(name: str, /, *, wait: bool = True, **settings: Unpack[Settings]) -> No
             node.register_service("web", "http://:8000", check=database_is_up)
             node.schedule("invoices", "0 3 * * *", send_invoices)
 
-    The node has ``defaults=2``, reads the ``CLUSTER_GOSSIP_*`` variables, and logs to the
-    ``cluster_gossip`` logger. ``settings`` override the variables. Without seeds, it finds the
-    other processes on this host.
+    The node reads the ``CLUSTER_GOSSIP_*`` variables, and logs to the ``cluster_gossip`` logger.
+    ``settings`` override the variables. Without seeds, it finds the other processes on this host.
 
     Raises :class:`TimeoutError` with the reason if the node is not synced within 15 s. With
     ``wait=False``, it returns at once, and the node keeps trying.
@@ -81,13 +80,8 @@ def join(name: str, /, *, wait: bool = True, **settings: Unpack[Settings]) -> No
     """
     if "cluster" in settings:
         raise TypeError("join takes the cluster's name as its first argument")
-    level = str(_constants.JOIN_DEFAULTS)
     node = Node.__new__(Node)
-    node._open(
-        encode({**settings, "cluster": name}),
-        lambda config: _calls.gossip_config_set(config, "defaults", level),
-        env=True,
-    )
+    node._open(encode({**settings, "cluster": name}), env=True)
     node.log_to()
     _withdrawal.withdraw_on_signals(node)
     if not wait:

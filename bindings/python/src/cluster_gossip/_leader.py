@@ -14,6 +14,7 @@ from ._constants import ERR_FAILED
 from ._native import Unique
 from ._times import Seconds, deadline, milliseconds, wait_slice
 from ._watch import Watch
+from ._work import Work
 
 if TYPE_CHECKING:
     from ._open_node import OpenNode
@@ -48,10 +49,11 @@ def election(name: str, quorum: Quorum, lease: Seconds) -> tuple[str, int, int]:
 
 
 class Candidacy(Watch):
-    """A watch whose waits take a term."""
+    """A watch whose waits take a term. The work runs until the next wait, or until ``close``."""
 
-    #: The result of the wait; 0 if the job is over. Reset it to wait for the next term.
+    #: The result of the last wait; 0 if the job is over.
     term = 0
+    _work: Work | None = None
 
     def __init__(self, node: OpenNode, start: Callable[..., None], *arguments: object) -> None:
         super().__init__(node, start, *arguments)
@@ -61,6 +63,36 @@ class Candidacy(Watch):
     def look(self, flags: int, timeout_ms: int) -> None:
         # A wait that times out just as it succeeds looks again, which would end the term.
         self.term = self.term or _calls.gossip_term_wait(self.id, flags, timeout_ms)
+
+    def next_term(self, timeout: Seconds | None) -> int:
+        """Waits for a term, whose work runs on this thread. Returns 0 if the job is over."""
+        self._end_work()
+        self.wait(0, timeout)
+        return self._start_work(is_async=False)
+
+    async def next_term_async(self, timeout: Seconds | None) -> int:
+        """Like :meth:`next_term`, for work that runs in this event loop."""
+        self._end_work()
+        try:
+            await self.wait_async(0, timeout)
+        except (errors.ClosedError, errors.LeftError):
+            # The wait could not subscribe, but a job still has a result.
+            self.look(0, 0)
+        return self._start_work(is_async=True)
+
+    def close(self) -> None:
+        super().close()
+        self._end_work()
+
+    def _start_work(self, is_async: bool) -> int:
+        if self.term:
+            self._work = Work(self.node._id, is_async)
+        return self.term
+
+    def _end_work(self) -> None:
+        work, self._work, self.term = self._work, None, 0
+        if work is not None:
+            work.is_over = True
 
 
 class Lead(Unique):
@@ -122,9 +154,7 @@ class Lead(Unique):
 
     def __enter__(self) -> Lead:  # noqa: PYI034 (Python 3.8 has no Self)
         try:
-            self._watch.term = 0
-            self._watch.wait(0, self._timeout)
-            self.term = self._watch.term
+            self.term = self._watch.next_term(self._timeout)
         except BaseException:
             self._watch.close()
             raise
@@ -135,9 +165,7 @@ class Lead(Unique):
 
     async def __aenter__(self) -> Lead:  # noqa: PYI034 (Python 3.8 has no Self)
         try:
-            self._watch.term = 0
-            await self._watch.wait_async(0, self._timeout)
-            self.term = self._watch.term
+            self.term = await self._watch.next_term_async(self._timeout)
             self._guard = Guard(self)
         except BaseException:
             self._watch.close()

@@ -47,17 +47,15 @@ class LeaderJob(Unique):
             if not callable(work) or inspect.iscoroutinefunction(work):
                 raise _not_blocking(work)
             has_led = False
-            while True:
-                self._watch.wait(0, self._timeout)
-                if (lead := self._take_lead()) is None:
-                    return has_led
-                has_led = True
+            while self._watch.next_term(self._timeout):
+                lead, has_led = Lead(self._watch, self._name, None), True
                 result = None
                 with self._reporting(lead):
                     result = work(lead)
                 if inspect.iscoroutine(result):
                     result.close()
                     raise _not_blocking(work)
+            return has_led
 
     async def run_async(self, work: AsyncWork) -> bool:
         """Like :meth:`run`, for :meth:`Node.run_as_leader_async`."""
@@ -65,16 +63,10 @@ class LeaderJob(Unique):
             if not callable(work):
                 raise TypeError(f"work must be an async function, not {work!r:.100}")
             has_led = False
-            while True:
-                try:
-                    await self._watch.wait_async(0, self._timeout)
-                except (errors.ClosedError, errors.LeftError):
-                    # The wait could not subscribe, but the job still has a result.
-                    self._watch.look(0, 0)
-                if (lead := self._take_lead()) is None:
-                    return has_led
-                has_led = True
+            while await self._watch.next_term_async(self._timeout):
+                lead, has_led = Lead(self._watch, self._name, None), True
                 await self._join(asyncio.create_task(run_term(work, lead)), lead)
+            return has_led
 
     def _claim(self) -> contextlib.closing[Candidacy]:
         # A second caller would release the lease under the first caller's work.
@@ -82,11 +74,6 @@ class LeaderJob(Unique):
         if self._callers.setdefault("first", caller) is not caller:
             raise RuntimeError(f"job {self._name!r} was already run: call leader_job again")
         return contextlib.closing(self._watch)
-
-    def _take_lead(self) -> Lead | None:
-        lead = Lead(self._watch, self._name, None)
-        self._watch.term = 0
-        return lead if lead.term else None
 
     @contextlib.contextmanager
     def _reporting(self, lead: Lead) -> Generator[None, None, None]:

@@ -104,6 +104,6 @@ def check_version(library: ctypes.CDLL, name: str) -> None:
 
 
 def version() -> str:
-    """Returns the version of the native library, for example ``"0.4.0"``."""
+    """Returns the version of the native library, for example ``"0.5.0"``."""
     text: bytes = load().gossip_version()
     return text.decode()

@@ -23,7 +23,7 @@ class Member(NamedTuple):
     rtt: Optional[float]  # noqa: UP045 (get_type_hints evaluates this on Python 3.8)
     tags: Dict[str, str]  # noqa: UP006
     #: Name for people, for example ``"db1/4242"`` (setting ``name``). Not unique, and may be empty.
-    name: str = ""
+    name: str
 
 
 def read_tags(lines: bytes) -> dict[str, str]:

@@ -181,6 +181,9 @@ class Members(Elections):
         side of a partition has one. ``timeout`` and the errors are as in :meth:`wait_for_members`.
         When the term ends, ``async with`` cancels its task and raises :class:`LeaseLostError`.
 
+        The block is the work of a leader job: :meth:`leave` ends the term and waits for the block,
+        and never releases the lease while the block runs.
+
         Prefer :meth:`run_as_leader`, which campaigns again and defaults to ``quorum="auto"``.
         """
         arguments = election(name, quorum, lease)

@@ -17,7 +17,7 @@ from types import TracebackType
 from typing import TYPE_CHECKING, Callable, Dict, Iterator, List, Optional, Tuple, Type, Union
 from typing import Any as AnyType
 
-from . import _calls, _constants, _exit, _green, _loader, _loops, _requests, errors
+from . import _calls, _constants, _exit, _green, _loader, _loops, _requests, _work, errors
 from ._constants import NodeState
 from ._dispatch import callback_reader, dispatcher_thread, end_callbacks
 from ._marshal import c_text
@@ -46,13 +46,21 @@ def _abandon(library: ctypes.CDLL, node: c_uint64, owner: weakref.ref[Node]) -> 
     for it. Windows has no such hook, and a local variable of `main` is collected just before exit.
     """
     try:
-        in_background = owner() is None and sys.platform != "win32"
-        if owner() is not None:
+        open_node = owner()
+        if open_node is not None:
             # An exit waits for no handler.
             _loops.exit_all_loops(node.value)
             if reader := callback_reader():
                 reader.pause()
-        (library.gossip_leave_nowait if in_background else library.gossip_leave_flush)(node)
+            if _work.running(node.value):
+                # The library's own wait would block greenlets, and cannot tell which work is stuck.
+                with contextlib.suppress(errors.GossipError):
+                    Node.leave(open_node)
+        in_background = open_node is None and sys.platform != "win32"
+        if in_background or _work.running(node.value):
+            library.gossip_leave_nowait(node)
+        else:
+            library.gossip_leave_flush(node)
     finally:
         library.gossip_close_nowait(node)
 
@@ -60,14 +68,15 @@ def _abandon(library: ctypes.CDLL, node: c_uint64, owner: weakref.ref[Node]) -> 
 class Node(Members, Messaging, Services, Schedules):
     """One member of a cluster, in this process.
 
-        node = Node(cluster="shop", seeds=["10.0.0.1:4711"], tags={"role": "web"})
+        node = Node(cluster="shop", seeds=["10.0.0.1:4711"], secret=SECRET, tags={"role": "web"})
 
     The arguments are settings of the library; :func:`cluster_gossip.settings` lists them, and
     editors know their types. A duration is a timedelta, a number of seconds or a text such as
     ``"300ms"``.
 
     Opening binds the sockets and starts to join the cluster, but does not wait for other members.
-    Use :meth:`wait_synced` to wait. Prefer :func:`join`, which also selects better defaults.
+    Use :meth:`wait_synced` to wait. Prefer :func:`join`, which also waits, reads the environment,
+    forwards the log and handles signals.
 
     Any thread may call any method at any time, also inside callbacks. Times are in seconds. Calls
     on a closed node raise :class:`ClosedError`. In a forked child, calls on a node of the parent
@@ -104,8 +113,7 @@ class Node(Members, Messaging, Services, Schedules):
         """Opens a node with the settings of a file, whose lines are ``name=value``.
 
         With ``env``, the variables of :meth:`from_env` override the file. The other arguments
-        override both. An error names the file and the line. Set ``defaults=2`` for the defaults of
-        :func:`join`.
+        override both. An error names the file and the line.
         """
         node = cls.__new__(cls)
         node._open(encode(settings), partial(_calls.gossip_config_read_file, path=path), env)
@@ -308,13 +316,13 @@ class Node(Members, Messaging, Services, Schedules):
         otherwise False; the departure is announced in both cases. The node can still be read, but
         not written.
 
-        Endpoints are withdrawn first. Then jobs are stopped, and their work gets up to
-        ``leave_timeout`` to return, or 25 s with ``defaults=2``. Callbacks, loops over listeners
+        Endpoints are withdrawn first. Then jobs and :meth:`leading` blocks are told to stop, and
+        get 25 s to return, or ``leave_timeout`` if that is set. Callbacks, loops over listeners
         and this node's open requests then get ``leave_timeout`` to finish, and can use the whole
-        API meanwhile. A warning counts the messages that remain. The node does not wait for a
+        API meanwhile. A warning counts the messages that remain. The node does not wait for a job,
         callback or loop that this call blocks.
         """
-        with self._pausing_blocked_readers(is_blocking=True):
+        with self._pausing_blocked(is_blocking=True):
             return self._leave(timeout)
 
     def _leave(self, timeout: Optional[Seconds]) -> bool:
@@ -322,6 +330,8 @@ class Node(Members, Messaging, Services, Schedules):
         if self._registrations and timeout is None:
             self._library.gossip_withdraw(self._id)
         while stop_jobs(0) == _constants.ERR_TIMEOUT and (slice_ms := wait_slice(end)):
+            if _work.is_all_stuck(self._id):
+                break
             _green.wait(stop_jobs, slice_ms)
         _calls.gossip_leave_nowait(self._id)
         with contextlib.closing(goal(self, _constants.WAIT_LEFT)) as left:
@@ -340,19 +350,22 @@ class Node(Members, Messaging, Services, Schedules):
                         return False
 
     @contextlib.contextmanager
-    def _pausing_blocked_readers(self, is_blocking: bool) -> Iterator[None]:
-        """Keeps the node from waiting for the callbacks and loops that wait for the caller."""
+    def _pausing_blocked(self, is_blocking: bool) -> Iterator[None]:
+        """Keeps the node from waiting for the jobs, callbacks and loops that wait for the caller."""
         readers = _loops.blocked_readers(self._id, is_blocking)
         if (dispatcher_thread() or _green.is_in_loop()) and (reader := callback_reader()):
             readers.append(reader)
         with contextlib.ExitStack() as pauses:
             for reader in readers:
                 pauses.callback(reader.pause())
+            for work in _work.running(self._id):
+                if work.waits_for_caller(is_blocking):
+                    pauses.callback(work.pause())
             yield
 
     async def leave_async(self, timeout: Optional[Seconds] = None) -> bool:
         """Like :meth:`leave`, for asyncio. The node leaves also if the task is cancelled."""
-        with self._pausing_blocked_readers(is_blocking=False):
+        with self._pausing_blocked(is_blocking=False):
             return await on_own_thread(lambda: self.leave(timeout))
 
     def close(self) -> None:
@@ -378,7 +391,6 @@ class Node(Members, Messaging, Services, Schedules):
         # by this one.
         try:
             if leave:
-                self._library.gossip_abandon_leases(self._id)
                 # The node is closed even if it has failed.
                 with contextlib.suppress(errors.GossipError):
                     Node.leave(self)
@@ -397,7 +409,7 @@ class Node(Members, Messaging, Services, Schedules):
             self.close()
             return
         try:
-            with self._pausing_blocked_readers(is_blocking=False):
+            with self._pausing_blocked(is_blocking=False):
                 await on_own_thread(self.close)
         except RuntimeError:
             # No thread can be started, for lack of memory or at exit.

@@ -21,7 +21,7 @@ class Settings(TypedDict, total=False):
     #: 600 bytes in all.
     tags: Optional[Union[Mapping[str, Union[str, int]], str]]
     #: Local address to listen on for UDP and TCP, such as :4711, 10.0.0.7:4711 or db1:4711.
-    #: Default: none. Allowed: IP, name, interface or subnet, and ports.
+    #: Default: 127.0.0.1:4711-4774. Allowed: IP, name, interface or subnet, and ports.
     bind: Optional[str]
     #: Address that other members use to reach this node. Default: none. Allowed: IP, name,
     #: interface or subnet, and a port.
@@ -211,7 +211,7 @@ class Settings(TypedDict, total=False):
     #: 0ms..24h.
     registry_ttl: Optional[Union[timedelta, float, str]]
     #: How long messages are still queued for a listener that was declared dead without evidence
-    #: that its process has exited. Default: 0ms. Allowed: 0ms..24h.
+    #: that its process has exited. Default: 90s. Allowed: 0ms..24h.
     message_grace: Optional[Union[timedelta, float, str]]
     #: Random string that all members share, which turns on encryption. Default: none. Allowed: at
     #: least 32 characters.
@@ -219,7 +219,8 @@ class Settings(TypedDict, total=False):
     #: Makes sends and requests fail with GOSSIP_ERR_NOT_READY while this node knows no member
     #: without this setting. Default: off. Allowed: on off.
     require_peer: Optional[Union[bool, str]]
-    #: Level of the default behavior. Default: 1. Allowed: 1..2.
+    #: Selects the defaults, of which there is only one set, so no program needs it. Default: 2.
+    #: Allowed: 2..2.
     defaults: Optional[int]
     #: File that holds the secret, such as a Docker or Kubernetes secret, as an alternative to
     #: secret. Default: none. Allowed: path of a file.

@@ -88,8 +88,8 @@ class Entry(NamedTuple):
     type_url: str
     #: The value as bytes: plain bytes as they are, other values in their protobuf encoding.
     raw: bytes
-    #: Sequence number: starts at 1 in each life of the owner, and grows with each set and delete.
-    #: For an entry of a journal, its position.
+    #: Sequence number: restarts in each life of the owner, and grows with each set and delete,
+    #: including those of the library. For an entry of a journal, its position.
     seq: int
     generation: int
     #: Seconds between the arrival of the entry at this node (or its set) and the read.

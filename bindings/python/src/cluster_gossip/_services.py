@@ -80,8 +80,11 @@ async def _with_timeout(result: object) -> object:
         return result
     # A task of its own, so that a cancellation inside the check does not end the checks.
     task = asyncio.ensure_future(result)
+    outcome = asyncio.gather(task, return_exceptions=True)
+    # A cancelled gather ends with an exception, which asyncio logs unless somebody reads it.
+    outcome.add_done_callback(lambda future: future.cancelled() or future.exception())
     try:
-        await asyncio.wait_for(asyncio.gather(task, return_exceptions=True), _TIMEOUT)
+        await asyncio.wait_for(outcome, _TIMEOUT)
     except asyncio.TimeoutError:
         raise TimeoutError(f"the check did not return within {_TIMEOUT:g} s") from None
     if task.cancelled():

@@ -193,16 +193,3 @@ def _key(name: str, at: int, key: object) -> str:
 def _number(value: Union[int, float]) -> str:
     """Writes a number in digits, also if its class has a text of its own, as an IntEnum has."""
     return int.__repr__(value) if isinstance(value, int) else float.__repr__(value)
-
-
-class _Unset(int):
-    """The default of a switch that the level of ``defaults`` decides.
-
-    It equals the released default, False, for programs that inspect the signature.
-    """
-
-    def __repr__(self) -> str:
-        return "False"
-
-
-UNSET = cast(bool, _Unset())

@@ -2,8 +2,7 @@
 
 A message is JSON, in which python-socketio has encoded binary attachments as base64. If that
 exceeds the size limit, the message is ``NUL JSON NUL BYTES`` instead, and the JSON has each
-attachment's length. Older adapters understand only the first format, so it is used whenever it
-fits.
+attachment's length.
 """
 
 from __future__ import annotations

@@ -194,8 +194,8 @@ class State(Subscribing):
 
         Returns ``default`` if the key has no value, the value has another type, or the node is not
         synced yet. Numbers convert as in :meth:`Entry.as_type`. None accepts a value of any type.
-        An enum is looked up by value. A value that does not fit causes a warning. With
-        ``defaults=2``, a text such as ``"false"`` counts as the boolean or number that it spells.
+        An enum is looked up by value. A value that does not fit causes a warning. A text such as
+        ``"false"`` counts as the boolean or number that it spells.
         """
         try:
             if (entry := self.get_shared(key)) is None:
@@ -313,7 +313,7 @@ class State(Subscribing):
 
         Raises :class:`NotFoundError`, which is also a KeyError, if there is no such journal.
         """
-        _calls.gossip_journal_delete(self._id, key)
+        self.delete_journal_seq(key)
 
     def delete_journal_seq(self, key: Key) -> int:
         """Like :meth:`delete_journal`. Returns a sequence number for :meth:`wait_held`."""

@@ -46,7 +46,6 @@ async def finish_leaving() -> None:
     if os.getpid() not in _stopping:
         return
     for node in list(_exit.nodes):
-        node._library.gossip_abandon_leases(node._id)
         with suppress(errors.GossipError):
             await node.leave_async()
 
@@ -89,8 +88,6 @@ def _leave_and_die(number: int, pid: int) -> None:
     try:
         nodes = list(_exit.nodes)
         for node in nodes:
-            # Nothing stops the work in a `leading` block, so its lease must run out.
-            node._library.gossip_abandon_leases(node._id)
             with suppress(errors.GossipError):
                 node.leave()
         for node in nodes:

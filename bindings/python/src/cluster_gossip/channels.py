@@ -3,7 +3,7 @@
     CHANNEL_LAYERS = {
         "default": {
             "BACKEND": "cluster_gossip.channels.GossipChannelLayer",
-            "CONFIG": {"defaults": 2, "cluster": "chat", "secret": SECRET_KEY},
+            "CONFIG": {"cluster": "chat", "secret": SECRET_KEY},
         },
     }
 
@@ -32,7 +32,7 @@ from ._channel_router import (
     send_to_others,
 )
 from ._node import Node
-from ._settings import UNSET, takes_secrets
+from ._settings import takes_secrets
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack
@@ -49,7 +49,7 @@ class GossipChannelLayer(BaseChannelLayer):  # type: ignore[misc]
     """Sends each message directly to the workers that have a receiver for it.
 
     - ``ordered`` makes a send wait until its receivers have queued the message, which then precedes
-      the later sends of every process. It is on by default with ``defaults=2``.
+      the later sends of every process. It is on by default.
     - ``gap_message`` is delivered to each consumer that may have missed messages.
     - ``prefix`` separates several layers in one cluster.
     - ``expiry`` is the TTL of an unread message, in seconds.
@@ -65,7 +65,7 @@ class GossipChannelLayer(BaseChannelLayer):  # type: ignore[misc]
     def __init__(
         self,
         *,
-        ordered: bool = UNSET,
+        ordered: bool = True,
         gap_message: Mapping[str, Any] | None = None,
         prefix: str = "asgi",
         expiry: float = 60,

@@ -85,8 +85,7 @@ def set(
 ) -> int:
     """Sets one of the node's entries to a message. Prefer :meth:`Node.set`.
 
-    This function packs a ``google.protobuf.Any`` a second time, which hides the message from the
-    typed readers of version 0.3 and earlier.
+    Unlike that method, this function packs a ``google.protobuf.Any`` a second time.
     """
     return node.set(key, pack(message), ttl=ttl, if_changed=if_changed)
 

@@ -1,7 +1,7 @@
 """Client managers for python-socketio and Flask-SocketIO that need no Redis server.
 
-    socketio.Server(client_manager=GossipManager(cluster="chat", ordered=True))
-    socketio.AsyncServer(client_manager=AsyncGossipManager(cluster="chat", ordered=True))
+    socketio.Server(client_manager=GossipManager(cluster="chat", secret=SECRET_KEY))
+    socketio.AsyncServer(client_manager=AsyncGossipManager(cluster="chat", secret=SECRET_KEY))
 
 ``pip install cluster-gossip[socketio]`` installs the dependencies.
 """
@@ -30,7 +30,7 @@ from ._backplane import (
 from ._feeds import AsyncChanges, Changes
 from ._node import Node
 from ._records import Change
-from ._settings import UNSET, takes_secrets
+from ._settings import takes_secrets
 from ._socketio_backlog import Backlog
 
 if TYPE_CHECKING:
@@ -63,7 +63,7 @@ class _Manager:
         write_only: bool = False,
         logger: logging.Logger | None = None,
         json: Any = None,
-        ordered: bool = UNSET,
+        ordered: bool = True,
         on_gap: Callable[[], object] | None = None,
         node: Node | None = None,
         **settings: Unpack[Settings],
@@ -133,7 +133,7 @@ class GossipManager(_Manager, PubSubManager):  # type: ignore[misc]
     """Replaces ``socketio.RedisManager``, and takes the same arguments except the Redis options.
 
     - ``ordered`` makes an emit wait until the other servers have queued the event, which then
-      precedes the later emits of every process. It is on by default with ``defaults=2``.
+      precedes the later emits of every process. It is on by default.
     - ``on_gap`` is called without arguments when this server's clients may have missed events.
     - ``node`` is an open node to use. Otherwise the manager opens a node on first use, with the
       remaining arguments and the ``CLUSTER_GOSSIP_*`` variables. ``cluster`` is required.

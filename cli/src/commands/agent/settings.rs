@@ -1,17 +1,14 @@
 //! The settings of the agent: its defaults, and reading them again.
 
-use cluster_gossip::{Config, ErrorKind, Node, Reloaded};
+use cluster_gossip::{Config, Node, Reloaded};
 use serde_json::json;
 
 use super::log::Notes;
 use crate::failure::{Failure, Outcome};
 use crate::options::Access;
 use crate::output::note;
-use crate::session::access::missing_name;
+use crate::session::access::{adopt_plaintext, missing_name};
 use crate::session::sources::{self, has_keys, has_secret, is_option};
-
-/// Every address, and the port that a seed without a port means.
-const BIND: &str = ":4711";
 
 pub struct Settings<'a> {
     access: &'a Access,
@@ -35,6 +32,24 @@ fn given(access: &Access) -> Outcome<Config> {
     Ok(config)
 }
 
+/// The library's default, except for an agent without seeds. That is usually the seed of other
+/// hosts, so it listens on all addresses once its encryption is chosen.
+fn default_bind(config: &Config) -> Outcome<String> {
+    let bind = config.get("bind")?;
+    if !config.get("seeds")?.is_empty() {
+        return Ok(bind);
+    }
+    let Some(ports) = bind.strip_prefix("127.0.0.1") else { return Ok(bind) };
+    if has_keys(config)? || config.is_given("seal") {
+        return Ok(ports.to_owned());
+    }
+    note(
+        "this agent listens only on loopback, so other hosts cannot reach it. To admit them, set \
+         CLUSTER_GOSSIP_SECRET on all members, or pass -o seal=off if you trust the network",
+    );
+    Ok(bind)
+}
+
 /// The library's warning about a file without settings, if it has read one.
 fn empty_file(config: &Config) -> Option<&String> {
     config.warnings().iter().find(|text| text.ends_with(" has no settings"))
@@ -52,7 +67,7 @@ impl Settings<'_> {
 
     fn with_chosen(&self, mut config: Config) -> Outcome<Config> {
         for (name, value) in &self.chosen {
-            if config.get(name)? == Config::new().get(name)? {
+            if !config.is_given(name) || config.get(name)? == Config::new().get(name)? {
                 config.set(name, value)?;
             }
         }
@@ -60,29 +75,13 @@ impl Settings<'_> {
     }
 
     pub fn open(&mut self) -> Outcome<Node> {
-        let config = self.with_chosen(self.first.clone())?;
-        if !config.get("bind")?.is_empty() || config.get("observer")? == "on" {
-            return Ok(Node::open(&config)?);
+        if self.first.is_given("bind") || self.first.get("observer")? == "on" {
+            return Ok(Node::open(&self.with_chosen(self.first.clone())?)?);
         }
-        match Node::open(&config.clone().bind(BIND)) {
-            Ok(node) => {
-                self.chosen.push(("bind", BIND.to_owned()));
-                Ok(node)
-            }
-            Err(e) if e.kind() != ErrorKind::Bind => Err(e.into()),
-            Err(e) if config.get("seeds")?.is_empty() && config.get("registry")?.is_empty() => {
-                Err(Failure::Other(format!(
-                    "{}\nTo join the member on that port, add --address 127.0.0.1{BIND}. To use \
-                 another port, add --setting bind=:PORT.",
-                    e.message()
-                )))
-            }
-            // An agent that joins others is found at any port.
-            Err(_) => {
-                note(&format!("{BIND} is in use, so the operating system will assign a port"));
-                Ok(Node::open(&config)?)
-            }
-        }
+        let config = adopt_plaintext(self.with_chosen(self.first.clone())?, self.access)?;
+        // Setting `bind` also spares the agent a cluster name.
+        self.chosen.push(("bind", default_bind(&config)?));
+        Ok(Node::open(&self.with_chosen(config)?.imply_bind())?)
     }
 
     /// Gives the node the live settings as they are now, and logs the result.

@@ -91,7 +91,7 @@ impl Campaign<'_> {
         if self.skip_for_leader().is_some() {
             return Ok(job.skip_status);
         }
-        // `lead` has its own rules for restarting the program, at every level of `defaults`.
+        // `lead` has its own rules for restarting the program.
         let election = node.leader_job(&job.name, JobOptions::from(options).no_retry())?;
         loop {
             let lead = match self.wait_for_term(&election)? {

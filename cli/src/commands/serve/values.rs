@@ -85,7 +85,8 @@ pub fn journals(site: &Site, params: &Params) -> Answer<Value> {
 /// Uses a subscription, because only that lists all journals, including those of departed members.
 fn read_journals(site: &Site, params: &Params) -> Answer<Vec<Entry>> {
     let mut filter = Filter::new(EventKinds::APPENDED).initial();
-    (filter.key, filter.member) = (params.key.clone(), params.member.clone());
+    filter = params.key.iter().fold(filter, Filter::key);
+    filter = params.member.iter().fold(filter, Filter::member);
     let mut changes = site.node.changes(filter)?;
     let events = std::iter::from_fn(|| changes.next_timeout(Duration::ZERO));
     let initial = events.take_while(|event| matches!(event, Event::Appended(_)));

@@ -340,7 +340,7 @@ impl Bans {
         if self.lists.orphans.is_empty() || !cx.is_staying() {
             return Time::NEVER;
         }
-        // Members of every release can publish bans. All bans have one order of successors, so that
+        // All bans have one order of successors, so that
         // a departure changes one entry and not one per member.
         let successors = Successors::among(cx, cx.members.ring.iter().copied());
         if !cx.members.role().writes() {

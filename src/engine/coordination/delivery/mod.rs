@@ -8,7 +8,6 @@
 //! Uses the frames `STATEMENT` with the purpose `QUERY`, `WITHHOLDING`, `READABLE_QUERY` and
 //! `READABLE`, and the timer `Delivery`.
 
-pub(in crate::engine) mod keepers;
 pub(in crate::engine) mod proof;
 mod standstill;
 
@@ -23,7 +22,6 @@ use crate::engine::members::member::Member;
 use crate::engine::pace::controller::TREE_FANOUT;
 use crate::engine::timers::Timer;
 use crate::error::{Error, Result, Status, shown};
-use crate::model::keys::SHARED_PREFIX;
 use crate::model::{Holders, LifeId, MemberStatus, NodeState};
 use crate::store::entries::entry::Entry;
 use crate::store::entries::journals;
@@ -66,8 +64,6 @@ struct Delivery {
 pub(crate) struct Deliveries {
     open: Vec<Delivery>,
     standstill: Option<Standstill>,
-    /// Runs after a host has begun to wait for a shared value.
-    keepers: Option<keepers::Search>,
 }
 
 impl Deliveries {
@@ -84,9 +80,6 @@ impl Deliveries {
         }
         let seq = written(cx, seq)?;
         let need = Need::of(cx, seq);
-        if self.keepers.is_none() && is_shared_value(cx, seq) {
-            self.keepers = keepers::Search::start(cx);
-        }
         let holds = |life: &LifeId| {
             proof::held_by(cx, *life).is_some_and(|held| need.judge(&held) == Verdict::Held)
         };
@@ -139,9 +132,6 @@ impl Deliveries {
 
     /// Handles `READABLE`.
     pub(crate) fn on_readable(&mut self, cx: &mut Context, peer: LifeId, readable: &Readable) {
-        if self.keepers.take().is_some() {
-            self.schedule(cx);
-        }
         let me = cx.me();
         let Some(member) = cx.members.get_mut(peer) else { return };
         if readable.is_whole && std::mem::take(&mut member.peer.contact_mut().withholds) {
@@ -211,7 +201,6 @@ impl Deliveries {
         if self.standstill.as_ref().is_some_and(|standstill| standstill.until <= cx.now) {
             self.end_standstill(cx);
         }
-        self.keepers.take_if(|search| search.advance(cx));
         // One query serves all deliveries that are due.
         let mut targets = BTreeMap::new();
         let mut numbers = BTreeSet::new();
@@ -260,9 +249,8 @@ impl Deliveries {
 
     fn next_timeout(&self) -> Time {
         let end = self.standstill.as_ref().map(|standstill| standstill.until);
-        let search = self.keepers.as_ref().map(|search| search.next);
         let rounds = self.open.iter().map(|delivery| delivery.queries.due());
-        rounds.chain(end).chain(search).min().unwrap_or(Time::NEVER)
+        rounds.chain(end).min().unwrap_or(Time::NEVER)
     }
 
     fn schedule(&mut self, cx: &mut Context) {
@@ -422,15 +410,6 @@ fn written(cx: &Context, number: u64) -> Result<u64> {
          is {last}"
     );
     Err(Error::new(Status::InvalidArgument, message))
-}
-
-/// Whether a write of this node may be a shared value. The key of a write that was replaced, or is
-/// not in the log yet, is unknown.
-fn is_shared_value(cx: &Context, seq: u64) -> bool {
-    match cx.members.local().log.entry(seq) {
-        Some(entry) => entry.key().starts_with(SHARED_PREFIX),
-        None => cx.store.shared_size().0 > 0,
-    }
 }
 
 /// Time that a rumor of this entry needs to all members.

@@ -152,7 +152,7 @@ impl Claim {
             let is_later = (rival.term, rival.life()) > (term, cx.me());
             let why = match rival.rivalry.side {
                 Some(0) if now < since + office.options.lease => None,
-                // The rival is of an older release, or does not hear this node.
+                // The rival does not hear this node.
                 Some(0) | None => is_later.then_some("has a higher term"),
                 Some(1) if own == 1 => (!is_later).then_some("was elected first"),
                 // The earlier leader may not have noticed all of its losses yet.

@@ -222,7 +222,7 @@ impl Election {
             self.voter.stop_campaigning(cx);
         }
         if std::mem::take(&mut self.is_entered) {
-            let keeps_voting = office.seat.is_job() && !office.seat.outlasts_bans();
+            let keeps_voting = office.seat.is_once();
             let ended_at = cx.clocks.steady;
             self.former = Some(Former { options: office.options, ended_at, keeps_voting });
         }

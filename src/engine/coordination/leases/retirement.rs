@@ -28,7 +28,7 @@ pub(super) struct Retirement {
     phase: Phase,
     awaited: Confirmation,
     /// When the last delegate was chosen, or the announcement began. From then on, silent voters
-    /// are skipped: older releases reply to the query, but never confirm a delegation.
+    /// are skipped: a voter may reply to the query, and yet never confirm a delegation.
     progress_at: Option<Time>,
 }
 

@@ -78,10 +78,7 @@ impl Vote {
     /// Whether the registry suggests that this election already runs behind a partition.
     fn awaits_registry(&self, cx: &Context, voter: &Voter) -> bool {
         let (permit, lease) = (cx.members.registry.permit, voter.peers.lease_max());
-        let is_allowed = match voter.machine.voters().is_empty() {
-            true => permit.has_reached_all(lease),
-            false => permit.may_recover(lease),
-        };
+        let is_allowed = permit.has_reached_all(lease);
         let timeout = cx.settings.voter_timeout;
         !is_allowed && (timeout.is_zero() || cx.clocks.steady < self.joined_at + timeout)
     }

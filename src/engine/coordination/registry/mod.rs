@@ -25,7 +25,6 @@ use std::time::Duration;
 
 use xxhash_rust::xxh3::xxh3_64;
 
-use crate::config::defaults::Behavior;
 use crate::engine::context::Context;
 use crate::engine::members::registry::rules::{self, Situation, Standing};
 use crate::engine::timers::Timer;
@@ -39,7 +38,8 @@ use coverage::Coverage;
 use registrants::{Answer, Registrants};
 
 /// The lookup interval while an election has no leader, when each interval prolongs an outage, and
-/// while this node is omitted, when one good name server among several must get its turn.
+/// while this node is omitted, when one good name server among several must get its turn. Also
+/// the delay after a failed lookup, so that several retries fit in before the last answer expires.
 const INTERVAL_URGENT: Duration = Duration::from_millis(250);
 
 /// The lookup interval of other nodes, which only report the list.
@@ -132,6 +132,10 @@ impl Registry {
             Err(why) => {
                 self.answers.error = Some(why);
                 self.registrants.on_inconclusive(cx.now);
+                // An expired answer fences a leader while a member is silent.
+                if demand.has_campaigned && self.answers.is_current(cx) {
+                    cx.timers.hasten(Timer::Registry, cx.now + INTERVAL_URGENT);
+                }
             }
         }
         let lag = self.answers.lag(cx);
@@ -205,7 +209,6 @@ impl Registry {
         let lag = self.answers.lag(cx);
         let permit = rules::permit(Situation {
             standing: self.answers.standing,
-            is_strict: cx.settings.has(Behavior::StrictRegistry),
             is_current: self.answers.is_current(cx),
             is_polling: self.polling_since.is_some_and(|since| since + lag <= cx.now),
             has_silence: demand.has_silent_voter || self.coverage.has_silence(cx.now),

@@ -1,6 +1,6 @@
 //! The list that the host reads: the voters, and the guests.
 //!
-//! A guest has the entry but does not vote, because it is of an older release or has the rule
+//! A guest has the entry but does not vote, because it has no `roster_key` or has the rule
 //! `local`. Each node lists and drops guests by its own view.
 
 use std::collections::{BTreeMap, BTreeSet};

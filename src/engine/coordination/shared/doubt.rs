@@ -23,19 +23,18 @@ const DOUBT_TIME: Duration = Duration::from_secs(60);
 /// meanwhile, also from a new cluster that needs them.
 const INTERVAL: Duration = Duration::from_millis(250);
 
-/// The marks of the other present members, each with the start of its member's history.
-fn marks(cx: &Context) -> impl Iterator<Item = (LifeId, Mark, Time)> + '_ {
+/// The marks of the other present members.
+fn marks(cx: &Context) -> impl Iterator<Item = (LifeId, Mark)> + '_ {
     let entries = cx.store.get(cx.now, None, key::SHARES, false);
     entries.into_iter().filter_map(|view| {
         let life = Some(view.entry.head().life.nonce).filter(|life| *life != cx.me())?;
-        let (mark, claim) = (cx.store.mark_of(life)?, cx.members.claim(life)?);
-        Some((life, mark, mark.history.unwrap_or(claim.since)))
+        Some((life, cx.store.mark_of(life).filter(|_| cx.members.contains(life))?))
     })
 }
 
 /// The start of the longest history among the other present members, if any of them has a mark.
 pub(super) fn inherited_history(cx: &Context) -> Option<Time> {
-    marks(cx).map(|(_, mark, history)| if mark.doubts { cx.now } else { history }).min()
+    marks(cx).map(|(_, mark)| if mark.doubts { cx.now } else { mark.history }).min()
 }
 
 /// A pause or isolation that was longer than deletions are remembered.
@@ -80,10 +79,10 @@ impl Doubt {
 
     /// Notes what the members state. Returns whether one of them shows that values must go.
     pub(super) fn has_witness(&mut self, cx: &Context) -> bool {
-        for (life, mark, history) in marks(cx) {
+        for (life, mark) in marks(cx) {
             if mark.doubts {
                 self.fellows.insert(life);
-            } else if history <= self.absence.since {
+            } else if mark.history <= self.absence.since {
                 self.witnesses.insert(life);
             }
         }

@@ -127,17 +127,16 @@ impl Carrier {
         }
         let history = self.history.or_else(|| doubt::inherited_history(cx));
         self.history = history.or(is_needed.then_some(cx.now));
-        if self.history.is_none() {
-            return;
-        }
+        let Some(history) = self.history else { return };
         // A banned node republishes nothing. Only newcomers that do not know of the ban see this.
         let is_banned = cx.store.state() == NodeState::Banned;
         // Only newcomers need it, and each change is a message to all.
         let has_orphans = (is_banned || self.is_reviewing || self.agenda.has_orphans())
             && heirs::has_newcomer(cx);
-        let mark = Mark { doubts: self.doubt.is_some(), has_orphans, history: self.history };
+        let mark = Mark { doubts: self.doubt.is_some(), has_orphans, history };
         // Fails only if this node has left or failed, and then it inherits nothing.
-        if former.map(|former| Mark { history: self.published_history, ..former }) != Some(mark) {
+        let published = former.zip(self.published_history);
+        if published.map(|(former, history)| Mark { history, ..former }) != Some(mark) {
             self.published_history = self.history;
             let (type_url, value) = mark.encode(cx.now);
             let _ = local::publish(cx, key::SHARES, Some(SetRequest::if_changed(type_url, &value)));

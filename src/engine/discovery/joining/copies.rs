@@ -15,14 +15,13 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use crate::engine::context::Context;
-use crate::engine::discovery::joining::seed::Admission;
 use crate::engine::effects::Effect;
 use crate::engine::link::outbox::Target;
 use crate::engine::membership::{newcomer, refute};
 use crate::model::event::Level;
 use crate::model::{LifeId, MemberStatus};
 use crate::time::Time;
-use crate::wire::frame::{CopyStep, Frame, Join, Record};
+use crate::wire::frame::{CopyStep, Frame};
 
 /// Time for which a query waits for its answer. Long enough to repeat it, so that one lost packet
 /// hides no copy.
@@ -34,13 +33,6 @@ const OWN_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Difference up to which two processes count as having run equally long. More than a query takes.
 const RUN_MARGIN: Duration = Duration::from_secs(1);
-
-/// Time after its answer to a challenge until a node that is still alone requests its own record. A
-/// usual admission takes far less.
-const UNADMITTED_DELAY: Duration = Duration::from_secs(2);
-
-/// Interval of further requests. It is long, because thousands may wait for their admission.
-const UNADMITTED_INTERVAL: Duration = Duration::from_secs(30);
 
 /// The search for another process with this node's life.
 #[derive(Debug)]
@@ -57,8 +49,6 @@ pub(crate) struct Copies {
     own_after: Time,
     /// Token of the last query that this node has answered, until its sender has ended.
     answered: Option<u64>,
-    /// When to request this node's record from a seed that does not admit it.
-    request_at: Option<Time>,
 }
 
 impl Copies {
@@ -72,7 +62,6 @@ impl Copies {
             doubts_own: false,
             own_after: now,
             answered: None,
-            request_at: None,
         }
     }
 
@@ -115,26 +104,6 @@ impl Copies {
         if (self.doubts_own || is_unanswered) && self.own_after <= cx.now {
             (self.doubts_own, self.own_after) = (false, cx.now + OWN_INTERVAL);
             self.send_query(cx, cx.members.local().claim.address);
-        }
-    }
-
-    /// Finds out whether a seed that has challenged this node admits it at another address. A seed
-    /// of an older release sends its record there, except in answer to an outdated one. Call it
-    /// about once a second.
-    pub(crate) fn look_at_seed(&mut self, cx: &mut Context, admission: Option<&Admission>) {
-        let is_alone = cx.members.peer_count() == 0 && cx.is_staying();
-        let Some(&Admission { to, token, .. }) = admission.filter(|_| is_alone) else {
-            self.request_at = None;
-            return;
-        };
-        if *self.request_at.get_or_insert(cx.now + UNADMITTED_DELAY) > cx.now {
-            return;
-        }
-        self.request_at = Some(cx.now + UNADMITTED_INTERVAL);
-        let record = cx.members.local().claim.to_record(cx.now);
-        // The true record follows, in case the seed has not known this life.
-        for record in [Record { incarnation: 0, ..record.clone() }, record] {
-            cx.send(to, &Frame::Join(Join { token, record }));
         }
     }
 

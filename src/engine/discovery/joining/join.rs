@@ -20,7 +20,6 @@ use crate::engine::discovery::joining::comeback::Comeback;
 use crate::engine::discovery::joining::first_request::send_join;
 use crate::engine::discovery::joining::seed::{Admission, DEPARTURE_ACK, Seed};
 use crate::engine::discovery::joining::seeds::Seeds;
-use crate::engine::discovery::joining::turns::TURN_MAX;
 use crate::engine::discovery::observer::request::request;
 use crate::engine::effects::{Effect, Proven};
 use crate::engine::link::outbox::{Outbox, Target};
@@ -252,14 +251,6 @@ impl Joining {
             cx.members.claim(a.to.nonce).is_none() && a.at + ADMISSION_KEPT > cx.now
         };
         self.admissions.iter().filter(is_open).copied().collect()
-    }
-
-    /// Whether the seeds may soon lead to unknown members: some addresses had no time to answer, or
-    /// an admission is under way.
-    pub(in crate::engine::discovery) fn may_find_more(&self, cx: &Context) -> bool {
-        self.seeds.are_untried(cx)
-            || self.seeds.turns.has_stranger(cx)
-            || self.unknown_admissions(cx).iter().any(|a| a.at + TURN_MAX > cx.now)
     }
 
     /// Notes that this node has answered the challenge of a seed.

@@ -13,7 +13,6 @@ pub(in crate::engine) mod copies;
 pub(in crate::engine) mod echo;
 pub(in crate::engine) mod first_request;
 pub(in crate::engine) mod join;
-mod legacy;
 mod look_up;
 mod pauses;
 pub(in crate::engine) mod readiness;

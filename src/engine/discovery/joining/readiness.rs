@@ -14,7 +14,6 @@ use crate::collections::hash::HashMap;
 use crate::engine::context::Context;
 use crate::engine::discovery::joining::ballot::Ballot;
 use crate::engine::discovery::joining::join::Joining;
-use crate::engine::discovery::joining::legacy::{counts_as_synced, legacy_cutoff};
 use crate::engine::effects::Equality;
 use crate::engine::members::member::Member;
 use crate::engine::membership::update;
@@ -34,17 +33,17 @@ const INTERVAL: Duration = Duration::from_millis(50);
 /// A position that no comparison reaches.
 const PENDING: u64 = u64::MAX;
 
-/// Whether equality with this member makes a node synced. `cutoff`: see [`legacy_cutoff`].
+/// Whether equality with this member makes a node synced.
 ///
 /// A banned member does not take over shared values, so it is the last resort. For example, A is
 /// banned, and B has just lost the member that held a value. A node that matched only A would miss
 /// the value that B is republishing.
-fn is_source(cx: &Context, member: &Member, cutoff: Time) -> bool {
+fn is_source(cx: &Context, member: &Member) -> bool {
     let is_banned = |member: &Member| cx.store.members.is_banned(member.claim.nonce);
     let is_better = |other: &Member| {
         other.is_present() && other.claim.stage == JoinStage::Synced && !is_banned(other)
     };
-    counts_as_synced(cx, member, cutoff)
+    member.claim.stage == JoinStage::Synced
         && !(is_banned(member) && cx.members.others().any(|(_, other)| is_better(other)))
 }
 
@@ -82,8 +81,7 @@ impl Readiness {
         sync: &mut Sync,
         Equality { peer, position }: Equality,
     ) {
-        let cutoff = legacy_cutoff(cx, joining);
-        let is_source = cx.members.get(peer).is_some_and(|m| is_source(cx, m, cutoff));
+        let is_source = cx.members.get(peer).is_some_and(|m| is_source(cx, m));
         joining.seeds.turns.has_compared = !is_source;
         self.track_handoff(cx);
         let is_current = self.claims.get(&peer).is_none_or(|changed| *changed <= position);
@@ -113,11 +111,11 @@ impl Readiness {
     pub(crate) fn on_coverage(
         &mut self,
         cx: &mut Context,
-        (joining, sync): (&Joining, &mut Sync),
+        sync: &mut Sync,
         peer: LifeId,
         coverage: &Coverage,
     ) {
-        if !cx.members.get(peer).is_some_and(|m| is_source(cx, m, legacy_cutoff(cx, joining))) {
+        if !cx.members.get(peer).is_some_and(|m| is_source(cx, m)) {
             return;
         }
         let present = |life| cx.members.get(life).filter(|member| member.is_present());
@@ -184,9 +182,8 @@ impl Readiness {
         if let Some(mut ballot) = self.ballot.take() {
             ballot.retract(cx);
         }
-        let cutoff = legacy_cutoff(cx, joining);
         let sources = cx.members.others().filter(|(_, m)| m.is_responsive());
-        let sources = sources.filter(|(_, m)| is_source(cx, m, cutoff));
+        let sources = sources.filter(|(_, m)| is_source(cx, m));
         // Each node has another order, so that joining nodes do not all turn to one member.
         if let Some(peer) = sources.map(|(life, _)| life).min_by_key(|life| life.0 ^ cx.me().0) {
             sync.request(cx, peer);

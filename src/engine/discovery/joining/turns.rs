@@ -47,11 +47,6 @@ impl Turns {
         self.waiting.iter().any(|waiting| waiting.to.address == address)
     }
 
-    /// Whether the challenge of a node waits that is unknown so far.
-    pub(in crate::engine::discovery) fn has_stranger(&self, cx: &Context) -> bool {
-        self.waiting.iter().any(|waiting| cx.members.claim(waiting.to.nonce).is_none())
-    }
-
     /// Returns whether a challenge may be answered now. Otherwise keeps it.
     pub(in crate::engine::discovery) fn admits(
         &mut self,

@@ -40,10 +40,6 @@ const CONTRAST: Duration = Duration::from_secs(3);
 /// table of members is remembered. It outlasts [`LOST`], so that the finding comes first.
 const KEPT: Duration = Duration::from_secs(10);
 
-/// Time for which a peer may announce transfers of which nothing arrives: about twice [`LOST`]. A
-/// peer that watches its streams has turned to datagrams by then.
-const ANNOUNCED_MAX: Duration = Duration::from_secs(15);
-
 /// A piece under way to a peer.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Sent {
@@ -103,8 +99,6 @@ pub(crate) struct Watch {
     tables: BTreeMap<LifeId, (Time, bool)>,
     /// Lost pieces that go as datagrams now, and since when.
     resent: BTreeMap<LifeId, (Missing, Time)>,
-    /// First and last notice of a transfer from each peer, since bytes of it have arrived.
-    announced: BTreeMap<LifeId, (Time, Time)>,
 }
 
 impl Watch {
@@ -126,22 +120,6 @@ impl Watch {
             self.greeted.insert(peer, now);
         }
         is_due
-    }
-
-    /// Notes that a peer announces a transfer to this node. Returns whether it has done so in vain
-    /// for long.
-    pub(crate) fn on_announced(&mut self, now: Time, peer: LifeId) -> bool {
-        let (first, last) = self.announced.entry(peer).or_insert((now, now));
-        if now.since(*last) >= ANNOUNCED_MAX {
-            *first = now;
-        }
-        *last = now;
-        now.since(*first) >= ANNOUNCED_MAX
-    }
-
-    /// Notes that bytes of a peer have arrived on a stream, or that it sends datagrams instead.
-    pub(crate) fn on_received(&mut self, peer: LifeId) {
-        self.announced.remove(&peer);
     }
 
     /// Notes that bytes to a peer have moved.
@@ -231,7 +209,6 @@ impl Watch {
         self.greeted.retain(|_, at| now.since(*at) < KEPT);
         self.tables.retain(|_, (at, _)| now.since(*at) < KEPT);
         self.resent.retain(|_, (_, at)| now.since(*at) <= CONTRAST);
-        self.announced.retain(|_, (_, last)| now.since(*last) < ANNOUNCED_MAX);
         let mut due = Vec::new();
         self.transfers.retain(|peer, transfer| {
             let heard = transfer.denials.map_or(transfer.moved, |denials| denials.last);
@@ -274,16 +251,6 @@ mod tests {
         assert_eq!(findings("ddddddpddddd"), [(1, Doubtful), (11, Lost)], "two stalls");
         assert_eq!(findings("ddddpddddpddddpdddd"), [(1, Doubtful)], "slow");
         assert_eq!(findings("dd.........dp"), [(1, Doubtful)], "stopped");
-    }
-
-    #[test]
-    fn only_repeated_notices_without_bytes_are_in_vain() {
-        let mut watch = Watch::default();
-        let at = |second| START + Duration::from_secs(second);
-        let in_vain = [0, 5, 10, 15, 40, 45].map(|second| watch.on_announced(at(second), PEER));
-        assert_eq!(in_vain, [false, false, false, true, false, false]);
-        watch.on_received(PEER);
-        assert!(!watch.on_announced(at(55), PEER));
     }
 
     #[test]

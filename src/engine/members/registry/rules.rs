@@ -24,8 +24,6 @@ pub(crate) enum Standing {
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Situation {
     pub standing: Standing,
-    /// The node has level 2 of the defaults.
-    pub is_strict: bool,
     /// The last answer is younger than the TTL plus one lookup interval.
     pub is_current: bool,
     /// The node has campaigned for that long, so only failed lookups can outdate its answer.
@@ -53,27 +51,22 @@ pub(crate) enum Role {
 pub(crate) struct Permit {
     pub role: Role,
     reached_for: Option<Duration>,
-    is_strict: bool,
 }
 
 /// The rules for seeds, which apply without a registry.
 impl Default for Permit {
     fn default() -> Permit {
-        Permit { role: Role::Normal, reached_for: Some(Duration::MAX), is_strict: false }
+        Permit { role: Role::Normal, reached_for: Some(Duration::MAX) }
     }
 }
 
 impl Permit {
     /// Whether a current answer shows that no member has been hidden from this node for a lease.
-    /// It needs that to start an election, and to count an unlisted voter as terminated. A majority
-    /// is not enough: a single hidden member may be the only voter, and lead.
+    /// It needs that to start an election, to win a term without a majority, and to count an
+    /// unlisted voter as terminated. A majority is not enough: a single hidden member may be the
+    /// only voter, and lead.
     pub(crate) fn has_reached_all(self, lease: Duration) -> bool {
         self.reached_for.is_some_and(|time| time >= lease)
-    }
-
-    /// Whether it may win a term without a majority, because the other voters have terminated.
-    pub(crate) fn may_recover(self, lease: Duration) -> bool {
-        !self.is_strict || self.has_reached_all(lease)
     }
 
     pub(crate) fn is_fenced(self) -> bool {
@@ -83,20 +76,19 @@ impl Permit {
 
 /// Applies the rules of docs/reference/registry.md.
 pub(crate) fn permit(situation: Situation) -> Permit {
-    let Situation { standing, is_strict, is_current, is_polling, has_silence, accounted_for } =
-        situation;
+    let Situation { standing, is_current, is_polling, has_silence, accounted_for } = situation;
     let in_doubt = |why| if has_silence { Role::Fenced(why) } else { Role::Unanimous };
     let (role, trusts_answer) = match standing {
         Standing::Unknown => return Permit::default(),
-        Standing::NeverListed => (Role::Normal, !is_strict),
-        Standing::Listed if is_strict && is_polling && !is_current => {
+        Standing::NeverListed => (Role::Normal, false),
+        Standing::Listed if is_polling && !is_current => {
             (in_doubt("it has lost contact with the registry, and with a member"), false)
         }
         Standing::Listed => (Role::Normal, true),
         Standing::Omitted => (in_doubt("the registry omits it, and a member is silent"), false),
         Standing::Unlisted => (Role::Fenced("the registry no longer lists it"), false),
     };
-    Permit { role, reached_for: accounted_for.filter(|_| trusts_answer && is_current), is_strict }
+    Permit { role, reached_for: accounted_for.filter(|_| trusts_answer && is_current) }
 }
 
 #[cfg(test)]
@@ -107,7 +99,6 @@ mod tests {
 
     const HEALTHY: Situation = Situation {
         standing: Standing::Listed,
-        is_strict: true,
         is_current: true,
         is_polling: true,
         has_silence: false,
@@ -126,31 +117,21 @@ mod tests {
         assert!(permit(Situation { standing: Standing::Unlisted, ..HEALTHY }).is_fenced());
     }
 
+    /// The model checker proves safety with current answers, and relies on this.
     #[test]
-    fn level_1_keeps_leading_and_recovers_without_answers_but_starts_no_election() {
-        let outage = Situation { is_current: false, has_silence: true, ..HEALTHY };
-        let allowed = permit(Situation { is_strict: false, ..outage });
-        assert_eq!(allowed.role, Role::Normal);
-        assert!(allowed.may_recover(LEASE) && !allowed.has_reached_all(LEASE));
-        assert!(!permit(outage).may_recover(LEASE));
-    }
-
-    /// The model checker proves safety for level 1 with current answers, and relies on this.
-    #[test]
-    fn neither_level_2_nor_an_outdated_answer_allows_more() {
+    fn outdated_answer_allows_no_more() {
         use Standing::{Listed, NeverListed, Omitted, Unknown, Unlisted};
         let rights = |it: Permit| {
             let is_normal = it.role == Role::Normal;
-            [is_normal, !it.is_fenced(), it.has_reached_all(LEASE), it.may_recover(LEASE)]
+            [is_normal, !it.is_fenced(), it.has_reached_all(LEASE)]
         };
         for standing in [NeverListed, Listed, Omitted, Unlisted, Unknown] {
-            for case in 0..32 {
-                let [is_strict, is_current, is_polling, has_silence, is_accounted] =
-                    [1, 2, 4, 8, 16].map(|bit| case & bit != 0);
-                let checked = Situation { standing, has_silence, is_strict: false, ..HEALTHY };
+            for case in 0..16 {
+                let [is_current, is_polling, has_silence, is_accounted] =
+                    [1, 2, 4, 8].map(|bit| case & bit != 0);
+                let checked = Situation { standing, has_silence, ..HEALTHY };
                 let accounted_for = is_accounted.then_some(LEASE);
-                let other =
-                    Situation { is_strict, is_current, is_polling, accounted_for, ..checked };
+                let other = Situation { is_current, is_polling, accounted_for, ..checked };
                 let mut pairs = rights(permit(other)).into_iter().zip(rights(permit(checked)));
                 assert!(pairs.all(|(right, limit)| limit || !right), "{other:?}");
             }
@@ -158,9 +139,9 @@ mod tests {
     }
 
     #[test]
-    fn level_2_starts_an_election_only_if_the_node_is_listed() {
+    fn unlisted_node_starts_no_election() {
         let outsider = Situation { standing: Standing::NeverListed, ..HEALTHY };
         assert!(!permit(outsider).has_reached_all(LEASE));
-        assert!(permit(Situation { is_strict: false, ..outsider }).has_reached_all(LEASE));
+        assert!(permit(HEALTHY).has_reached_all(LEASE));
     }
 }

@@ -1,19 +1,19 @@
 //! Leaving the cluster, and closing a node.
 
 use std::future::{poll_fn, ready};
+use std::sync::Arc;
 use std::task::Poll;
 use std::time::Duration;
 
 use super::Node;
 use crate::engine::Engine;
 use crate::error::{Error, Result, Status};
-use crate::model::event::Level;
 use crate::runtime::api::loops::Caller;
 use crate::runtime::api::turn::in_turn;
 use crate::runtime::host::blocking::Job;
 use crate::runtime::host::{clock, worker};
-use crate::runtime::task::node_core::TARGET;
 use crate::store::goal::Goal;
+use crate::store::leaders::Seat;
 
 /// Leaving and closing.
 impl Node {
@@ -21,8 +21,9 @@ impl Node {
     /// member that stays holds this node's shared values, journals and bans.
     /// `timeout` `None` waits as long as the setting `leave_timeout` allows.
     ///
-    /// Leader jobs are stopped first. Their work gets up to `leave_timeout` to return, or 25 s at
-    /// level 2 of `defaults`; after that its lease runs out instead of being released.
+    /// Leader jobs are stopped first. Their work gets 25 s to return, or `leave_timeout` if that is
+    /// set; after that its lease runs out instead of being released. The node does not wait for a
+    /// [candidate's](Node::candidate) term that the calling thread or task holds.
     ///
     /// Callbacks, loops over [listeners](Node::listen) and this node's open requests then get up to
     /// `leave_timeout` to finish, and can use the whole API meanwhile. A warning counts the
@@ -44,13 +45,7 @@ impl Node {
 
     /// Called when the application stops waiting for the departure.
     pub(crate) fn on_leave_timeout(&self) -> Result<()> {
-        let shared = self.open_shared()?;
-        if shared.with_engine(Engine::on_leave_timeout)? {
-            let text = "leave has timed out before the departure was announced, so an immediate \
-                        exit looks like a crash; allow more time, or set defaults=2";
-            shared.store.warn("leave", Level::Warn, Status::Timeout, TARGET, text);
-        }
-        Ok(())
+        self.open_shared()?.with_engine(Engine::on_leave_timeout)
     }
 
     /// [`Node::leave`] without blocking the thread.
@@ -72,9 +67,22 @@ impl Node {
         self.wait_async(Goal::Left).await
     }
 
-    /// Keeps the drain from waiting for the listeners that `leaver` would have to read.
+    /// Keeps the drain from waiting for the listeners that `leaver` would have to read, and
+    /// for the terms that it holds.
     pub(in crate::runtime::api) fn release_loops(&self, leaver: &Caller) {
         self.handles.loops.release_blocked_by(leaver);
+        self.release_terms(leaver);
+    }
+
+    pub(in crate::runtime::api) fn release_terms(&self, leaver: &Caller) {
+        self.handles.holders.release_blocked_by(leaver);
+    }
+
+    /// Notes who works in the next term of a candidate.
+    pub(in crate::runtime::api) fn note_holder(&self, seat: &Arc<Seat>, holder: Caller) {
+        if seat.is_candidate() {
+            self.handles.holders.note(seat, holder);
+        }
     }
 
     /// Starts to leave the cluster. The notice is sent before this returns, unless the node must
@@ -103,7 +111,6 @@ impl Node {
     /// `Timeout`: they were not handed off within `leave_timeout`, or the last member could not
     /// save them, so they may be lost. The reason is also written to standard error.
     pub fn leave_flush(&self) -> Result<()> {
-        self.store()?.abandon_leases();
         self.leave_after_jobs(None)?;
         let shared = self.shared();
         if shared.store.flush.is_running() && worker::serves_nodes() {

@@ -53,7 +53,7 @@ impl Node {
     pub fn reset_setting(&self, name: &str) -> Result<()> {
         self.open_shared()?.reconfigure(|settings| {
             let default = settings.default_of(config::find(name)?);
-            config::apply_live(settings, name, default)?;
+            config::apply_live(settings, name, &default)?;
             settings.is_leave_timeout_explicit &= name != "leave_timeout";
             Ok(())
         })

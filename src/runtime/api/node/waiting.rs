@@ -78,16 +78,6 @@ impl Node {
     }
 }
 
-/// Functions that only the C ABI calls.
-#[cfg(feature = "capi")]
-impl Node {
-    /// Checks once whether a goal is reached, after a wait of `waited`. The error names what is
-    /// missing.
-    pub(crate) fn explain(&self, goal: Goal, waited: Option<Duration>) -> Result<()> {
-        ended(goal, self.explain_watch(&Watch::of(goal), false, waited))
-    }
-}
-
 /// The result of a wait in one call. There, a departure that too few members have acknowledged is
 /// a `Timeout`, whether the caller's time is over or `leave_timeout`.
 fn ended(goal: Goal, result: Result<Reached>) -> Result<()> {

@@ -42,7 +42,7 @@ fn addresses_of(list: &List) -> impl Iterator<Item = IpAddr> {
 }
 
 /// The hosts that the registry's own name stands for, and a warning if the two sources disagree.
-pub(super) async fn of_registry(name: &str, prefers_file: bool) -> Option<(List, Option<String>)> {
+pub(super) async fn of_registry(name: &str) -> Option<(List, Option<String>)> {
     let local = LOCAL.join(name, look_up_locally);
     let records = NAMES.join(name, look_up_addresses).ended().await.ok()?;
     let local = local.ended().await.unwrap_or_default();
@@ -51,13 +51,12 @@ pub(super) async fn of_registry(name: &str, prefers_file: bool) -> Option<(List,
     }
     let warning = format!(
         "the registry {name} has other addresses in {HOSTS_FILE} than in DNS, and this node uses \
-         {}; remove the name from one of them",
-        if prefers_file { HOSTS_FILE } else { "DNS" }
+         {HOSTS_FILE}; remove the name from one of them"
     );
     let listed =
         |ip| Listed { host: HostPort { host: Host::Ip(ip), ports: None }, ips: Vec::new() };
     let from_file = List { hosts: local.into_iter().map(listed).collect(), ..List::default() };
-    Some((if prefers_file { from_file } else { records }, Some(warning)))
+    Some((from_file, Some(warning)))
 }
 
 /// Adds the DNS records, and their TTL, to the host names in a list.

@@ -62,8 +62,6 @@ pub(crate) struct Finder {
     own_port: u16,
     /// By the text of the seed. Taken out during a search.
     states: Mutex<BTreeMap<String, State>>,
-    /// Whether `/etc/hosts` goes before DNS for the registry's name.
-    pub prefers_hosts_file: bool,
     registry_warning: Mutex<Reported>,
 }
 
@@ -97,7 +95,6 @@ impl Finder {
             family,
             own_port,
             states: Mutex::default(),
-            prefers_hosts_file: false,
             registry_warning: Mutex::default(),
         }
     }

@@ -46,8 +46,7 @@ impl Finder {
     #[cfg_attr(windows, allow(unused_variables, reason = "only the system's resolver is used"))]
     async fn hosts_of(&self, name: String, warning: &mut Option<String>) -> List {
         #[cfg(not(windows))]
-        if let Some((list, text)) = super::hosts::of_registry(&name, self.prefers_hosts_file).await
-        {
+        if let Some((list, text)) = super::hosts::of_registry(&name).await {
             *warning = text;
             return list;
         }

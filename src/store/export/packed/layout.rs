@@ -5,7 +5,7 @@
 //! types that are read from the field.
 //!
 //! To add a field, append a row to `head`, set it in the writer, and declare its properties in each
-//! binding. Never move or remove a row, because released bindings read by offset.
+//! binding. The bindings read by offset, so regenerate them after a change.
 
 /// A type of the bindings that is decoded from a record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

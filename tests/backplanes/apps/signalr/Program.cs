@@ -37,9 +37,7 @@ var signalR = builder.Services
 bool isRecipe = builder.Configuration["CHAT_BACKPLANE"] == "recipe";
 _ = builder.Configuration["Call"] switch
 {
-    _ when isRecipe => signalR.AddClusterGossipBackplane(
-        settings => (settings.Defaults, settings.Cluster) = (2, "chat")),
-    "plain" => signalR.AddClusterGossip(),
+    _ when isRecipe => signalR.AddClusterGossipBackplane("chat"),
     "named" => signalR.AddClusterGossipBackplane(builder.Configuration["CLUSTER_GOSSIP_CLUSTER"]!),
     _ => signalR.AddClusterGossipBackplane(),
 };

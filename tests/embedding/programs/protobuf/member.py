@@ -1,18 +1,16 @@
-"""The Python member of test_protobuf.py. With an argument, it uses only a release's features."""
+"""The Python member of test_protobuf.py."""
 
-import sys
 import time
 
 from cluster_gossip import Node, protobuf
 from google.protobuf.any_pb2 import Any
 from google.protobuf.duration_pb2 import Duration
 
-is_released = len(sys.argv) > 1
 node = Node.from_env()
-message, packed = Duration(seconds=8 if is_released else 1), Any()
+message, packed = Duration(seconds=1), Any()
 packed.Pack(message)
 for key, value in (("message", message), ("any", packed)):
-    node.set(key, protobuf.pack(value) if is_released else value)
+    node.set(key, value)
 
 
 def seconds(key):
@@ -25,10 +23,6 @@ def packed_seconds(key):
 
 
 while True:
-    if is_released:
-        from_python = node.get("any").get("python")
-        sums = [seconds("message"), from_python and protobuf.unpack(from_python, Duration).seconds]
-    else:
-        sums = [read(key) for key in ("message", "any") for read in (seconds, packed_seconds)]
+    sums = [read(key) for key in ("message", "any") for read in (seconds, packed_seconds)]
     print(*sums, flush=True)
     time.sleep(0.1)

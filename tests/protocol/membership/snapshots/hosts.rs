@@ -40,8 +40,6 @@ pub(super) struct Machine {
     pub address: SocketAddr,
     /// Its monotonic clock, and the wall clock with it.
     pub now: Time,
-    /// Like a member of an older release, it answers no replay.
-    pub ignores_replays: bool,
     events: Arc<Queue>,
 }
 
@@ -146,14 +144,7 @@ impl Hosts {
                 (Queue::new(0), Filter { kinds: kind::WARNING, ..Filter::default() });
             store.subscribe(START, filter, &events, 1, 0).expect("the hub is open");
             let engine = Engine::new(settings, identity, store.clone(), START);
-            Machine {
-                engine,
-                store,
-                address: address(n),
-                now: START,
-                ignores_replays: false,
-                events,
-            }
+            Machine { engine, store, address: address(n), now: START, events }
         };
         let machines = (0..members).map(machine).collect();
         Hosts { machines, recorded: Vec::new(), under_way: Vec::new(), rng }
@@ -191,23 +182,21 @@ impl Hosts {
             if engine.next_timeout() <= *now {
                 engine.handle_timeout(*now);
             }
-            self.send(n, true);
+            self.send(n);
         }
         for Packet { from, to, path, bytes } in arrived {
             let Some(n) = self.at(to) else { continue };
-            let Machine { engine, now, ignores_replays, .. } = &mut self.machines[n];
-            let replays = engine.counters().dropped_replayed;
+            let Machine { engine, now, .. } = &mut self.machines[n];
             match path {
                 Path::Datagram => engine.handle_datagram(*now, from, &bytes),
                 Path::Stream => _ = engine.handle_stream(*now, *now, from, &bytes),
             }
-            let is_mute = *ignores_replays && engine.counters().dropped_replayed > replays;
-            self.send(n, !is_mute);
+            self.send(n);
         }
     }
 
-    /// Carries out the outputs of a machine. `leaves`: whether its packets do.
-    fn send(&mut self, n: usize, leaves: bool) {
+    /// Carries out the outputs of a machine.
+    fn send(&mut self, n: usize) {
         while self.machines[n].engine.has_output() || self.machines[n].engine.needs_salt() {
             let Machine { engine, address: from, now, .. } = &mut self.machines[n];
             let (from, now, (packets, names, greetings)) = (*from, *now, Default::default());
@@ -217,10 +206,8 @@ impl Hosts {
             for name in names {
                 engine.handle_resolved(now, &name, Ok(vec![name.parse().expect("an address")]));
             }
-            if leaves {
-                self.recorded.extend(packets.iter().cloned());
-                self.under_way.extend(packets);
-            }
+            self.recorded.extend(packets.iter().cloned());
+            self.under_way.extend(packets);
             for (to, greeting) in greetings {
                 let admits = |at: &Machine| {
                     at.engine.gate().admits(&at.store.settings(), &greeting, greeting.len())

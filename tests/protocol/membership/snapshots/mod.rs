@@ -23,20 +23,16 @@ struct Case {
     writes: u32,
     /// Its clocks are right when it resumes.
     jumps: bool,
-    /// The others answer no replay.
-    others_are_old: bool,
 }
 
 fn cases() -> impl Iterator<Item = Case> {
     let is = |n: u32, bit: u32| n >> bit & 1 == 1;
-    let cases = (0..32).map(move |n| Case {
+    (0..16).map(move |n| Case {
         is_sealed: is(n, 0),
         before: if is(n, 1) { 4 * SECOND } else { Duration::ZERO },
         writes: if is(n, 2) { 50 } else { 1 },
         jumps: is(n, 3),
-        others_are_old: is(n, 4),
-    });
-    cases.filter(|case| case.is_sealed || !case.others_are_old)
+    })
 }
 
 /// A cluster of three some minutes after a snapshot of `m2`, and that snapshot.
@@ -47,7 +43,6 @@ fn with_snapshot(seed: u64, case: Case) -> (Hosts, Machine) {
     }
     let [mut hosts, mut shorter] = [(); 2].map(|()| {
         let mut hosts = Hosts::new(seed, 3, &settings);
-        hosts.machines[..2].iter_mut().for_each(|m| m.ignores_replays = case.others_are_old);
         hosts.run(case.before);
         hosts
     });
@@ -126,7 +121,6 @@ fn copy_ends_and_original_stays() {
             assert!(why.iter().any(|w| w.contains("clone of the one at 10.0.0.3")), "{why:?}");
             hosts.run(8 * SECOND);
             let last = format!("lost {}", case.writes - 1);
-            // Members that answer no replay may have accepted a far later salt from the copy.
             let is_back = hosts.run_until(20 * SECOND, |h| is_whole(h) && is_read(h, &last));
             assert!(is_back, "{about}\n{}", hosts.describe());
             let listed = hosts.machines[0].store.members.by_id("m2").expect("a member");
@@ -153,9 +147,7 @@ fn one_of_two_copies_stays_if_the_original_is_gone() {
         hosts.machines.retain(|machine| machine.store.state() != NodeState::Failed);
         assert_eq!(hosts.machines.len(), 3, "seed {seed}: {case:?}");
         hosts.machines[2].set("v", "stays");
-        // Without help it has to guess its way past the guesses of the other copy.
-        let limit = if case.others_are_old { 60 * SECOND } else { 10 * SECOND };
-        let is_back = hosts.run_until(limit, |h| is_whole(h) && is_read(h, "stays"));
+        let is_back = hosts.run_until(10 * SECOND, |h| is_whole(h) && is_read(h, "stays"));
         assert!(is_back, "seed {seed}: {case:?}\n{}", hosts.describe());
     }
 }

@@ -70,6 +70,8 @@ func options(settings []string) clustergossip.Options {
 		switch name {
 		case "bind":
 			options.Bind = value
+		case "seal":
+			options.Seal = value
 		case "seeds":
 			options.Seeds = strings.Split(value, ",")
 		case "roster_rule":

@@ -116,7 +116,7 @@ impl AddressTable {
         response.is_some_and(|last| last.sender == LifeId::NONE)
     }
 
-    pub(super) fn is_udp_closed(&self, address: SocketAddr) -> bool {
+    pub(in crate::engine::discovery) fn is_udp_closed(&self, address: SocketAddr) -> bool {
         self.rows.get(&address).is_some_and(|row| row.is_udp_closed)
     }
 

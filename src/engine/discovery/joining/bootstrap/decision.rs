@@ -23,8 +23,6 @@ pub(super) struct Facts {
     pub since: Time,
     /// The `bootstrap_timeout` setting.
     pub timeout: Duration,
-    /// The user has set a registry or `bootstrap_timeout`, so no guess may shorten the wait.
-    pub is_strict: bool,
     pub position: Position,
     /// Until when hints or multicast may lead to members.
     pub search_end: Time,
@@ -42,7 +40,7 @@ pub(super) enum Position {
     OnlySeed,
     /// Alone, and one of several seeds.
     Seed,
-    /// Not among its seeds, and alone. At level 2, also with other workers of such a host.
+    /// Not among its seeds, and alone or with other workers of its host.
     NotASeed,
     /// With other unsynced members, all on this host.
     LocalGroup,
@@ -72,8 +70,8 @@ pub(super) struct Address {
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Decision {
-    /// Nothing can hide a cluster, except possibly a firewall at the `unproven` address.
-    Bootstrap { unproven: Option<SocketAddr> },
+    /// Nothing can hide a cluster.
+    Bootstrap,
     /// The reason still applies, but its deadline has passed.
     BootstrapDespite(Reason),
     /// `until` is [`Time::NEVER`] if only new facts can end the wait.
@@ -97,8 +95,7 @@ pub(super) fn decide(facts: &Facts) -> Decision {
     } else if let Some((reason, _)) = waits.into_iter().min() {
         Decision::BootstrapDespite(reason)
     } else {
-        let is_unproven = |a: &&Address| a.state == State::Refused && !a.is_host_reachable;
-        Decision::Bootstrap { unproven: facts.addresses.iter().find(is_unproven).map(|a| a.at) }
+        Decision::Bootstrap
     }
 }
 
@@ -130,8 +127,6 @@ fn wait_for_member(facts: &Facts, address: &Address) -> Option<Wait> {
             Some((Reason::TcpOnly(at), Time::NEVER))
         }
         (State::Refused, _) if address.is_host_reachable => None,
-        // Most likely a pod that runs no node yet, but a network policy looks the same.
-        (State::Refused, Position::SpreadGroup) if !facts.is_strict => None,
         (State::Refused, _) => Some((Reason::Refused(at), seed_deadline(facts))),
         _ => Some((Reason::Silent(at), seed_deadline(facts))),
     }
@@ -159,7 +154,7 @@ impl Decision {
     /// This node's vote in a group. Another member's timeout overrules only `Waiting`.
     pub(super) fn vote(&self) -> Search {
         match self {
-            Decision::Bootstrap { .. } => Search::Exhausted,
+            Decision::Bootstrap => Search::Exhausted,
             Decision::BootstrapDespite(_) => Search::TimedOut,
             Decision::Wait {
                 reason: Reason::Unresolved(_) | Reason::Silent(_) | Reason::Refused(_),

@@ -5,7 +5,6 @@ use std::net::{IpAddr, SocketAddr};
 use super::addresses::{AddressTable, State, is_local};
 use super::decision::{Address, Position, Unresolved};
 use crate::collections::hash::HashSet;
-use crate::config::defaults::Behavior;
 use crate::engine::context::Context;
 use crate::engine::discovery::joining::seed::Seed;
 
@@ -22,10 +21,7 @@ pub(super) fn position(cx: &Context, seeds: &[Seed], members: &HashSet<SocketAdd
             seed.includes_self() || seed.addresses.iter().any(|at| seed.is_local(*at, own))
         };
         let is_outside = !seeds.is_empty() && !seeds.iter().any(is_here);
-        match is_outside && cx.settings.has(Behavior::HostBootstrap) {
-            true => Position::NotASeed,
-            false => Position::LocalGroup,
-        }
+        if is_outside { Position::NotASeed } else { Position::LocalGroup }
     } else if seeds.iter().all(Seed::is_self) {
         Position::OnlySeed
     } else if seeds.iter().any(Seed::includes_self) {

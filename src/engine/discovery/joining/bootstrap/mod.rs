@@ -17,7 +17,6 @@ use std::time::Duration;
 
 use rand::seq::IndexedRandom;
 
-use crate::config::defaults::Behavior;
 use crate::engine::context::Context;
 use crate::engine::discovery::joining::seed::{Seed, present};
 use crate::engine::link::outbox::Target;
@@ -148,9 +147,6 @@ impl Bootstrap {
             now: cx.now,
             since: self.since.unwrap_or(cx.now),
             timeout: cx.settings.bootstrap_timeout,
-            is_strict: cx.settings.has_registry()
-                || cx.settings.is_bootstrap_timeout_explicit
-                || cx.settings.has(Behavior::StrictBootstrap),
             position: facts::position(cx, seeds, &members),
             search_end: self.search_end.max(self.contact_end(cx)),
             worker_deadline: is_publisher.then(|| self.worker_deadline(cx)),
@@ -162,8 +158,7 @@ impl Bootstrap {
     /// Until when running members may contact this node. Suppose that the only pod A is replaced by
     /// B, and that C then gets A's address. The cached answer tells C that it is alone.
     fn contact_end(&self, cx: &Context) -> Time {
-        let waits = cx.settings.has_registry() && cx.settings.has(Behavior::AwaitedContact);
-        if waits { self.started + CONTACT_WAIT } else { self.started }
+        if cx.settings.has_registry() { self.started + CONTACT_WAIT } else { self.started }
     }
 
     /// A group shares the deadline of its oldest member, or each newcomer would extend the wait.
@@ -195,11 +190,10 @@ impl Bootstrap {
     /// Makes this node the first synced member. `result`: its own vote, or its group's result.
     pub(super) fn finish(&mut self, cx: &mut Context, seeds: &[Seed], result: Search) {
         let doubt = match self.decision.take() {
-            Some(Decision::Bootstrap { unproven }) => unproven.map(Reason::Refused),
             Some(Decision::BootstrapDespite(reason) | Decision::Wait { reason, .. }) => {
                 Some(reason)
             }
-            None => None,
+            Some(Decision::Bootstrap) | None => None,
         };
         let why = if result == Search::TimedOut {
             "no synced member has answered"

@@ -51,10 +51,7 @@ pub(super) fn warn_of_bootstrap(cx: &Context, doubt: Option<Reason>, result: Sea
         }
         (Some(reason), Search::TimedOut) => format!("after bootstrap_timeout, although {reason}"),
         (None, Search::TimedOut) => "after another member's bootstrap_timeout".to_owned(),
-        (Some(reason), _) => {
-            format!("at once, although {reason} (to wait, set registry or bootstrap_timeout)")
-        }
-        (None, _) => return,
+        _ => return,
     };
     let text = format!(
         "this node bootstraps a new cluster {circumstances}. That is expected at the first start. \

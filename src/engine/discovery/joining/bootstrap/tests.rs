@@ -11,7 +11,7 @@ use crate::time::Time;
 use crate::wire::frame::Search;
 
 const AT: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::new(10, 0, 0, 2)), 4711);
-const BOOTSTRAP: Decision = Decision::Bootstrap { unproven: None };
+const BOOTSTRAP: Decision = Decision::Bootstrap;
 const RESPONDING: State = State::Responding { until: second(5) };
 
 const fn second(seconds: u64) -> Time {
@@ -46,7 +46,6 @@ fn facts(position: Position, addresses: &[Address]) -> Facts {
         now: second(1),
         since: second(0),
         timeout: Duration::from_secs(20),
-        is_strict: false,
         position,
         search_end: second(0),
         worker_deadline: None,
@@ -96,22 +95,13 @@ fn default_settings() {
         (LocalGroup, remote(State::TcpOnly), forever(Reason::TcpOnly(AT))),
         (LocalGroup, remote(State::Refused), until(20, Reason::Refused(AT))),
         (SpreadGroup, near(State::Member), BOOTSTRAP),
-        (SpreadGroup, remote(State::Refused), Decision::Bootstrap { unproven: Some(AT) }),
+        (SpreadGroup, near(State::Refused), BOOTSTRAP),
+        (SpreadGroup, remote(State::Refused), until(20, Reason::Refused(AT))),
         (SpreadGroup, remote(State::Unknown), until(20, Reason::Silent(AT))),
         (SpreadGroup, remote(State::TcpOnly), until(20, Reason::Silent(AT))),
         (SpreadGroup, remote(RESPONDING), until(5, Reason::Responding(AT))),
     ];
     check(|_| (), &rows);
-}
-
-#[test]
-fn registry_or_explicit_timeout() {
-    let rows = [
-        (Seed, near(State::Refused), BOOTSTRAP),
-        (SpreadGroup, near(State::Refused), BOOTSTRAP),
-        (SpreadGroup, remote(State::Refused), until(20, Reason::Refused(AT))),
-    ];
-    check(|facts| facts.is_strict = true, &rows);
 }
 
 #[test]
@@ -168,7 +158,8 @@ fn unresolved_seed() {
 fn vote_follows_the_strongest_reason() {
     let late_response = State::Responding { until: second(40) };
     for (now, states, expected) in [
-        (1, [State::Member, State::Refused], Search::Exhausted),
+        (1, [State::Member, State::Member], Search::Exhausted),
+        (1, [State::Member, State::Refused], Search::Waiting),
         (1, [State::Silent, State::Refused], Search::Waiting),
         (1, [State::Silent, RESPONDING], Search::Expecting),
         (25, [State::Silent, State::Refused], Search::TimedOut),

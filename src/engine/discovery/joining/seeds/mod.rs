@@ -119,21 +119,6 @@ impl Seeds {
         self.list.iter().any(|s| s.addresses.iter().any(|at| is_taken(cx, s, *at, &present)))
     }
 
-    /// Whether a first look-up is running, or an address without a known member has not had its
-    /// first chance to answer.
-    pub(in crate::engine::discovery) fn are_untried(&self, cx: &Context) -> bool {
-        let (present, own) = (present(cx), cx.members.local().claim.address);
-        self.list.iter().any(|seed| {
-            let is_known = |at: &SocketAddr| {
-                *at == own || present.contains(at) || seed.own_addresses.contains(at)
-            };
-            let is_tried = seed.swept.is_some_and(|at| at + cx.settings.join_retry <= cx.now)
-                || seed.addresses.len() == 1 && cx.members.contains(seed.answerer)
-                || seed.addresses.iter().all(is_known);
-            !seed.look_up.has_result() || !is_tried
-        })
-    }
-
     /// Adopts the seeds of the settings. Known seeds keep their state.
     pub(crate) fn on_settings(&mut self, cx: &mut Context) {
         let mut old = std::mem::take(&mut self.list);
@@ -429,6 +414,11 @@ fn probe_one(cx: &mut Context, seed: &Seed, table: &mut AddressTable) -> bool {
     // The warning names a process that was found, so that finding must stay current.
     let process =
         seed.finding(table).filter(|(state, _)| *state >= State::Paused).map(|(_, at)| at);
+    // Members take the lowest free port of a range, so a random port would usually be unused.
+    let is_open =
+        |at: &SocketAddr| table.finding(*at) == State::Unknown && !table.is_udp_closed(*at);
+    let lowest = others.clone().filter(is_open).map(|at| at.port()).min();
+    let others = others.filter(|at| lowest.is_none_or(|port| at.port() == port));
     let Some(address) = process.or_else(|| others.choose(&mut cx.rng)) else { return false };
     table.probe(cx, address);
     true
