@@ -167,10 +167,12 @@ impl Detector {
         let Some(member) = cx.members.get(probe.target) else { return true };
         // Its packets may be late on a slow path that a transfer fills.
         let is_sending = member.peer.recent().sending > probe.sent;
-        // It refutes each time. Its predecessor on the ring notices its death.
+        // It refutes each time, so only its predecessor on the ring accuses it. The predecessor's
+        // random probes count too, because its ring turn skips a member that is being probed.
         let is_contested = matches!(probe.reason, ProbeReason::Random)
             && member.claim.status == MemberStatus::Alive
-            && self.probes.indirect.is_contested(probe.target);
+            && self.probes.indirect.is_contested(probe.target)
+            && probe::successors(cx).next() != Some(probe.target);
         let is_gone = matches!(probe.cause(), Cause::Refused | Cause::Replaced);
         (is_sending || is_contested) && !is_gone
     }

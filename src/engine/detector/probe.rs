@@ -224,13 +224,7 @@ impl Probes {
         if matches!(reason, ProbeReason::Sweep) && self.open.len() >= SWEEP_MAX {
             return;
         }
-        let is_free = |life: &LifeId| {
-            let can_probe = |m: &Member| {
-                m.claim.status != MemberStatus::Suspect && cx.outbox.routes.reaches(m.claim.address)
-            };
-            cx.members.get(*life).is_some_and(can_probe) && !self.is_probed(*life)
-        };
-        let target = cx.members.ring.after(cx.me()).take(SUCCESSORS_MAX).find(is_free);
+        let target = successors(cx).find(|life| !self.is_probed(*life));
         if let Some(target) = target {
             self.start(cx, target, reason);
         }
@@ -500,6 +494,15 @@ impl Probes {
             probe.nacks += 1;
         }
     }
+}
+
+/// The members that a ring turn may probe, nearest first.
+pub(super) fn successors(cx: &Context) -> impl Iterator<Item = LifeId> + '_ {
+    let can_probe = |m: &Member| {
+        m.claim.status != MemberStatus::Suspect && cx.outbox.routes.reaches(m.claim.address)
+    };
+    let ring = cx.members.ring.after(cx.me()).take(SUCCESSORS_MAX);
+    ring.filter(move |life| cx.members.get(*life).is_some_and(can_probe))
 }
 
 /// Length of the direct stage, and of the whole probe.

@@ -7,7 +7,7 @@ use cluster_gossip::model::event::kind;
 use cluster_gossip::model::{Cause, MemberStatus};
 use cluster_gossip::wire::frame::{self, Record};
 use gossip_sim::checks;
-use gossip_sim::run::{MS, SECOND, all_hold, at_rest, converge, must, seeds, status};
+use gossip_sim::run::{MS, SECOND, all_hold, at_rest, cluster, converge, must, seeds, status};
 use gossip_sim::world::{Latency, Network, Start, World};
 use rand::Rng;
 
@@ -376,5 +376,27 @@ fn member_that_has_refuted_and_vanished_does_not_block_newcomers() {
         (1..3).for_each(|node| world.lose_host(node));
         let are_synced = |w: &World| newcomers.iter().all(|n| w.nodes[*n].store.is_synced());
         assert!(world.run_until(60 * SECOND, 100 * MS, are_synced), "seed {seed}");
+    }
+}
+
+/// With equal intervals, a random probe of the only peer can be open at every ring turn.
+#[test]
+fn lost_host_that_has_refuted_is_found_by_the_random_probes_of_its_predecessor() {
+    for seed in seeds(8) {
+        let mut world = World::new(seed, Network::default());
+        world.base.probe_random_interval = world.base.probe_interval;
+        cluster(&mut world, 3);
+        converge(&mut world, seed, 60 * SECOND);
+        world.cuts.one_way(0, 1);
+        world.cuts.one_way(1, 0);
+        for incarnation in [2, 3] {
+            let record = known_record(&world, 0, "m1");
+            let (status, cause) = (MemberStatus::Suspect, Cause::Silent);
+            tell(&mut world, 2, 0, &Record { status, cause, incarnation, ..record });
+            world.run(2 * SECOND);
+        }
+        (1..3).for_each(|node| world.lose_host(node));
+        let is_dead = |w: &World| status(w, 0, "m1") == Some(MemberStatus::Dead);
+        assert!(world.run_until(120 * SECOND, 100 * MS, is_dead), "seed {seed}");
     }
 }
