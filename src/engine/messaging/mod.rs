@@ -158,6 +158,7 @@ impl Messaging {
             return;
         };
         self.witness.on_left(cx, claim);
+        self.reunions.on_left(cx, &mut self.lanes, life);
         if let Some(end) = undelivered::end_for(&claim.tags, cx.me()) {
             self.lanes.expect_end(cx.now, life, end);
         }

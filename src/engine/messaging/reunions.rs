@@ -21,6 +21,7 @@ use crate::engine::context::Context;
 use crate::engine::membership::merge::OLD_CLAIM;
 use crate::engine::membership::{inform, local};
 use crate::engine::messaging::lanes::{Lanes, is_reachable, report_gap};
+use crate::engine::messaging::merges::synced_at;
 use crate::model::keys::{TOPIC_PREFIX, key};
 use crate::model::{Claim, LifeId, MemberStatus};
 use crate::store::entries::entry::Entry;
@@ -38,6 +39,7 @@ const CATCH_UP_TIME: Duration = Duration::from_secs(10);
 #[derive(Clone, Copy, Debug)]
 struct Return {
     at: Time,
+    absent_since: Time,
     /// Another member joined or exited during the absence.
     has_missed_member: bool,
 }
@@ -138,6 +140,28 @@ impl Reunions {
         self.turnover = self.turnover.max(exit.map(|claim| claim.since));
     }
 
+    /// Sends a gap marker in place of a member that leaves before it can have met the listeners
+    /// that joined during its absence.
+    ///
+    /// Example: B broadcasts while it is cut off, and C joins through A. B returns, and leaves at
+    /// once. Only A has seen both.
+    pub(super) fn on_left(&self, cx: &Context, lanes: &mut Lanes, life: LifeId) {
+        let returned = self.returned.get(&life).filter(|it| cx.now < it.at + OLD_CLAIM);
+        let since = returned.map(|it| it.absent_since).or(self.absent.get(&life).copied());
+        let Some(since) = since else { return };
+        // The outage began before the member was declared dead.
+        let began = since.back(cx.settings.suspicion_stalled);
+        for &listener in cx.members.ring.iter() {
+            if listener != cx.me()
+                && synced_at(cx, listener).is_some_and(|synced| began <= synced)
+                && is_reachable(cx, listener)
+                && listens(cx, listener)
+            {
+                lanes.push(cx.now, listener, Arc::new(Chunk::gap("")));
+            }
+        }
+    }
+
     pub(super) fn on_absent(&mut self, cx: &Context, lanes: &mut Lanes, life: LifeId) {
         let claim = cx.members.claim(life);
         let is_new = !self.absent.contains_key(&life);
@@ -198,7 +222,7 @@ impl Reunions {
         if !has_marker && (was_skipped || has_missed_member) && listens(cx, life) {
             lanes.push(cx.now, life, Arc::new(Chunk::gap("")));
         }
-        self.returned.insert(life, Return { at: cx.now, has_missed_member });
+        self.returned.insert(life, Return { at: cx.now, absent_since: since, has_missed_member });
         self.mark_restored_topics(cx, lanes);
     }
 

@@ -2,9 +2,10 @@
 
 use std::time::Duration;
 
+use cluster_gossip::model::MemberStatus;
 use cluster_gossip::{Status, To};
-use gossip_sim::run::{MS, SECOND, must, seeds};
-use gossip_sim::world::{Latency, Start};
+use gossip_sim::run::{MS, SECOND, must, seeds, status};
+use gossip_sim::world::{Latency, Start, World};
 
 use super::messages::{LARGE, Test};
 use crate::helpers::{deployment, until_dead, until_whole};
@@ -237,6 +238,27 @@ fn job_that_comes_and_goes_during_a_brief_outage_causes_a_gap() {
         assert!(test.world.run_until(5 * SECOND, MS, |world| !world.nodes[job].running()));
         test.heal();
         assert!(test.count(3, "message_gaps") > 0, "seed {seed}");
+    }
+}
+
+#[test]
+fn sender_that_returns_only_to_leave_causes_a_gap_at_a_listener_that_it_has_never_met() {
+    for seed in seeds(4) {
+        let mut test = outage(seed);
+        until_dead(&mut test.world, seed, "m3");
+        let newcomer = test.start_synced("newcomer", &[0]);
+        test.apps.listen(&mut test.world, newcomer);
+        test.run(2 * SECOND);
+        test.broadcast_from(3);
+        test.world.heal();
+        test.world.cuts.one_way(3, newcomer);
+        test.world.cuts.one_way(newcomer, 3);
+        test.world.call(0, |engine, now| engine.ban(now, "m3")).unwrap();
+        let has_returned = |world: &World| status(world, 0, "m3") == Some(MemberStatus::Alive);
+        assert!(test.world.run_until(60 * SECOND, MS, has_returned), "seed {seed}");
+        test.world.leave(3);
+        test.run(10 * SECOND);
+        assert!(test.count(newcomer, "message_gaps") > 0, "seed {seed}");
     }
 }
 
