@@ -72,6 +72,18 @@ impl Engine {
         self.finish();
     }
 
+    /// Handles the write of a shared value as the entry `seq`. Unlike other entries, it leaves for
+    /// at least one peer at once, because its writer may end right after the call.
+    pub fn handle_shared_write(&mut self, now: Time, seq: u64) {
+        self.begin(now);
+        if self.cx.is_staying() {
+            local::drain_written(&mut self.cx);
+            self.settle();
+            self.rumors.push_to_one_peer(&mut self.cx, seq);
+        }
+        self.finish();
+    }
+
     /// Fires the timers that are due.
     pub fn handle_timeout(&mut self, now: Time) {
         let late = now.since(self.next_timeout());

@@ -137,6 +137,11 @@ impl Rumors {
         self.own.on_written(cx, &mut Ways { hops: &mut self.hops, batches: &mut self.batches });
     }
 
+    /// Sends an entry of this node to one peer, unless a rumor has just carried it.
+    pub(super) fn push_to_one_peer(&self, cx: &mut Context, seq: u64) {
+        self.own.push_to_one_peer(cx, seq);
+    }
+
     /// Passes on the announcements that have waited for entries of an owner.
     pub(super) fn on_entries_arrived(&mut self, cx: &mut Context, sync: &mut Sync, owner: LifeId) {
         for news in sync.take_announced(cx, owner) {

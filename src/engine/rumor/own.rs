@@ -1,5 +1,6 @@
 //! Sends this node's entries whenever the [controller](crate::engine::pace::controller) permits it.
 
+use std::ops::RangeInclusive;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -17,8 +18,9 @@ use crate::engine::rumor::push::{self, Span};
 use crate::engine::rumor::route::{self, Route, Stage};
 use crate::engine::rumor::tree::Branch;
 use crate::engine::rumor::versions;
-use crate::model::{Held, LifeId};
+use crate::model::{Held, JoinStage, LifeId, RingRange};
 use crate::time::Time;
+use crate::wire::frame::{Rumor, kind};
 
 /// The ways on which entries leave.
 pub(super) struct Ways<'a> {
@@ -35,12 +37,14 @@ pub(super) struct OwnEntries {
     written: u64,
     /// When the waiting entries leave at the latest.
     due: Time,
+    /// The entries of the last rumor that left in datagrams.
+    pushed: RangeInclusive<u64>,
 }
 
 impl OwnEntries {
     /// No entry yet.
     pub(super) fn new() -> OwnEntries {
-        OwnEntries { sent: 0, written: 0, due: Time::NEVER }
+        OwnEntries { sent: 0, written: 0, due: Time::NEVER, pushed: 0..=0 }
     }
 
     /// When entries are due.
@@ -108,10 +112,32 @@ impl OwnEntries {
         self.sent = end;
     }
 
+    /// Sends an entry that flow control has held back to the nearest responsive successor on the
+    /// ring. It is one datagram, which is neither forwarded nor repeated: the rumor still follows.
+    pub(super) fn push_to_one_peer(&self, cx: &mut Context, seq: u64) {
+        if !is_spreading(cx) || self.pushed.contains(&seq) {
+            return;
+        }
+        let keeps_it = |life: &LifeId| {
+            let member = cx.members.get(*life);
+            member.is_some_and(|it| it.acknowledges() && it.claim.stage == JoinStage::Synced)
+        };
+        let successors = || cx.members.ring.after(cx.me());
+        let peer = successors().find(keeps_it).or_else(|| successors().next());
+        let segment = cx.members.local().log.segment_of(cx.me(), seq, rumor_room(cx), cx.now);
+        if let (Some(to), Some(segment)) = (peer.and_then(|it| cx.members.target(it)), segment) {
+            cx.send_encoded(to, kind::RUMOR, &Rumor::encode(RingRange::NONE, &segment));
+        }
+    }
+
     fn send_segment(&mut self, cx: &mut Context, ways: &mut Ways<'_>, segment: Vec<u8>, to: u64) {
         let span = Span { owner: cx.me(), after: self.sent, to, bytes: segment.len() };
         let may_wait = versions::may_wait(cx, &segment);
-        let news = match route::choose(cx, span, Stage::Owner { may_wait }) {
+        let route = route::choose(cx, span, Stage::Owner { may_wait });
+        if matches!(route, Route::Datagram | Route::Fragments) {
+            self.pushed = self.sent + 1..=to;
+        }
+        let news = match route {
             Route::Batch => {
                 self.sent = to;
                 return ways.batches.submit(cx, ways.hops, &segment, to);

@@ -46,7 +46,10 @@ pub fn write(
         }
         None => store.unshare(now, wall_us, key),
     };
-    world.after_set(node);
+    match seq {
+        Ok(seq) => world.after_share(node, seq),
+        Err(_) => world.after_set(node),
+    }
     seq
 }
 

@@ -330,6 +330,13 @@ impl World {
         }
     }
 
+    /// Like [`World::after_set`], for the write of a shared value as the entry `seq`.
+    pub(crate) fn after_share(&mut self, number: usize, seq: u64) {
+        if self.nodes[number].running() && self.nodes[number].asleep_until <= self.now {
+            self.call(number, |engine, now| engine.handle_shared_write(now, seq));
+        }
+    }
+
     fn note(&mut self, value: u64) {
         self.trace = self.trace.rotate_left(5).wrapping_mul(0x9e37_79b9_7f4a_7c15) ^ value;
     }
