@@ -9,6 +9,7 @@ from __future__ import annotations
 import os
 import site
 import sys
+import uuid
 from pathlib import Path
 
 import pytest
@@ -51,3 +52,18 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
     if shard := os.environ.pop("TEST_SHARD", None):
         number, count = map(int, shard.split("/"))
         items[:] = items[number - 1 :: count]
+
+
+@pytest.fixture(scope="session", autouse=True)
+def _state_home(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """Keeps the state directories of nodes out of the user's home."""
+    home = tmp_path_factory.mktemp("state")
+    os.environ.pop("STATE_DIRECTORY", None)
+    os.environ["XDG_STATE_HOME"] = str(home)
+    return home
+
+
+@pytest.fixture(autouse=True)
+def _state_of_test(_state_home: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Keeps the values that one test saves from the next test."""
+    monkeypatch.setenv("XDG_STATE_HOME", str(_state_home / uuid.uuid4().hex))

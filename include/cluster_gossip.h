@@ -465,8 +465,8 @@ gossip_status gossip_config_load(gossip_config config,
 // Value of `wait`: the node no longer leads in the term `number`; see gossip_leads. An error of
 // the wait ends the term too.
 #define GOSSIP_WAIT_TERM_END 6
-// Value of `wait`: the shared values that the node held when the watch began are in its
-// shared_file, as in gossip_wait_saved.
+// Value of `wait`: the shared values that the node held when the watch began are on disk, as
+// in gossip_wait_saved.
 #define GOSSIP_WAIT_SAVED 8
 // Value of `wait`: all present members have seen the weight, tags and name that the node had when
 // the watch began. To drain a node, set its weight to 0 and wait for this.
@@ -497,7 +497,7 @@ gossip_status gossip_config_load(gossip_config config,
 // Use gossip_state or gossip_wait_synced to see when it has joined. End the node with gossip_leave
 // and gossip_close. You still own the configuration; later changes of it do not affect the node.
 //
-// GOSSIP_ERR_BAD_SETTING (settings contradict each other, or shared_file cannot be used),
+// GOSSIP_ERR_BAD_SETTING (settings contradict each other, or saved values cannot be used),
 // GOSSIP_ERR_BIND, GOSSIP_ERR_ADVERTISE, GOSSIP_ERR_NO_RESOURCES; errbuf has the details.
 gossip_status gossip_open(gossip_config config, gossip_node *out, char *errbuf, size_t errbuf_len);
 
@@ -595,7 +595,7 @@ gossip_status gossip_leave_nowait(gossip_node node);
 // Leaves the cluster, and waits only for the flush of gossip_leave. That takes at most
 // leave_timeout, or longer while receivers of messages make progress. Returns at once if the node
 // has nothing to flush. For destructors and exit handlers. Includes gossip_stop_jobs. Also
-// waits for the last save of the shared_file.
+// waits for the last save of the shared values.
 //
 // GOSSIP_ERR_TIMEOUT if shared values, journal entries, bans or messages may be lost.
 // GOSSIP_ERR_FAILED.
@@ -2223,12 +2223,12 @@ gossip_status gossip_unshare(gossip_node node,
                              char *errbuf,
                              size_t errbuf_len);
 
-// Waits until the shared values that this node holds now are in its shared_file, and on disk.
-// Without this call, the node saves shortly after each change, and when it leaves or closes.
+// Waits until the shared values that this node holds now would survive a power failure. Without
+// this call, the node syncs its files shortly after each change, and when it leaves or closes.
 //
 // timeout_ms as in gossip_wait_synced. GOSSIP_ERR_TIMEOUT, GOSSIP_ERR_NO_RESOURCES (the save has
-// failed, as on a full disk; the node retries), GOSSIP_ERR_BAD_SETTING (the node has no file, or
-// another file has taken its place); errbuf has the details.
+// failed, as on a full disk; the node retries), GOSSIP_ERR_BAD_SETTING (the node has no lasting
+// disk, or another file has taken its file's place); errbuf has the details.
 gossip_status gossip_wait_saved(gossip_node node,
                                 int32_t timeout_ms,
                                 char *errbuf,

@@ -33,7 +33,7 @@ def environment(level: Level) -> dict[str, str]:
     """The environment of the suites, without variables that change what they build or load."""
     foreign = ["CARGO_TARGET_DIR", "CARGO_BUILD_TARGET", "RUSTFLAGS", "LD_PRELOAD"]
     foreign += ["LD_LIBRARY_PATH", "PYTHONPATH", "MYPYPATH", "MONO_PATH", "DOTNET_ROOT"]
-    foreign += ["MAKEFLAGS", "MFLAGS"]
+    foreign += ["MAKEFLAGS", "MFLAGS", "STATE_DIRECTORY"]
     # Tests start hundreds of Python processes, and each would compile its imports again.
     foreign += ["PYTHONDONTWRITEBYTECODE"]
     env = {name: value for name, value in os.environ.items() if name not in foreign}

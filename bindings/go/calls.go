@@ -1155,7 +1155,7 @@ func gossip_unshare(node nodeID, key string) (uint64, error) {
 	return uint64(seq), failure(&result)
 }
 
-// Waits until the shared values that this node holds now are in its shared_file, and on disk.
+// Waits until the shared values that this node holds now would survive a power failure.
 func gossip_wait_saved(node nodeID, timeoutMS int32) error {
 	result := C.shim_wait_saved(node.c(), C.int32_t(timeoutMS))
 	return failure(&result)

@@ -53,8 +53,8 @@ const waitRoster = C.GOSSIP_WAIT_ROSTER
 // wait ends the term too.
 const waitTermEnd = C.GOSSIP_WAIT_TERM_END
 
-// Value of `wait`: the shared values that the node held when the watch began are in its
-// shared_file, as in gossip_wait_saved.
+// Value of `wait`: the shared values that the node held when the watch began are on disk, as in
+// gossip_wait_saved.
 const waitSaved = C.GOSSIP_WAIT_SAVED
 
 // Value of `wait`: all present members have seen the weight, tags and name that the node had when

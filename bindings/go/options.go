@@ -184,8 +184,8 @@ type Options struct {
 	// Maximum total size of all shared values, counting keys, values, type URLs and 64 bytes per
 	// value. Default: 16MiB. Allowed: 1KiB..1GiB.
 	MaxSharedSize int `gossip:"max_shared_size"`
-	// File in which this node saves the shared values, so that they survive a restart of all
-	// members. Default: none. Allowed: path of a file.
+	// File in which this node saves the shared values, instead of state_dir. Default: none.
+	// Allowed: path of a file.
 	SharedFile string `gossip:"shared_file"`
 	// Addresses of members to which this node sends nothing, to simulate a network partition in
 	// tests. Default: none. Allowed: IP addresses with ports.
@@ -221,4 +221,7 @@ type Options struct {
 	// File that holds the secret, such as a Docker or Kubernetes secret, as an alternative to
 	// secret. Default: none. Allowed: path of a file.
 	SecretFile string `gossip:"secret_file"`
+	// Directory in which this node saves the shared values, unencrypted, so that they survive a
+	// restart of all members. Default: none. Allowed: off, or path of a directory.
+	StateDir string `gossip:"state_dir"`
 }

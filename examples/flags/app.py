@@ -21,7 +21,6 @@ from fastapi import Body, Depends, FastAPI, Header, HTTPException, Path, Request
 from fastapi.responses import JSONResponse
 
 DEFAULT_FLAGS = {"sale": False}
-SHARED_FILE = os.getenv("CLUSTER_GOSSIP_SHARED_FILE", "flags.db")
 CACHE_TTL = float(os.getenv("CACHE_TTL", "60"))
 URL = os.getenv("URL", "http://:8000")  # without a host, it gets the address of this host
 REPORT_SCHEDULE = os.getenv("REPORT_SCHEDULE", "10s")
@@ -46,7 +45,7 @@ async def lifespan(app: FastAPI) -> AsyncIterator[dict[str, Worker]]:
 
     await database.create_tables()
     # A worker that fails to start would halt gunicorn, so an unsynced one answers 503 instead.
-    async with cluster_gossip.join("prices", wait=False, shared_file=SHARED_FILE) as node:
+    async with cluster_gossip.join("prices", wait=False) as node:
         for name, enabled in DEFAULT_FLAGS.items():
             node.share_default(f"flags/{name}", enabled)
         prices = Cache(node, "invalidate/prices", database.load_price, CACHE_TTL)

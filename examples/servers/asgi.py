@@ -4,7 +4,6 @@
 
 from __future__ import annotations
 
-import os
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 
@@ -17,9 +16,7 @@ from starlette.routing import Route
 
 @asynccontextmanager
 async def lifespan(app: Starlette) -> AsyncIterator[dict[str, cluster_gossip.Node]]:
-    # A reload can replace all workers at once, so shared values need a file to survive it.
-    path = os.getenv("CLUSTER_GOSSIP_SHARED_FILE", "shared.db")
-    async with cluster_gossip.join("shop", shared_file=path) as node:
+    async with cluster_gossip.join("shop") as node:
         yield {"node": node}
 
 

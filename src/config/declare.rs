@@ -33,6 +33,8 @@ macro_rules! settings {
             pub is_seal_explicit: bool,
             /// The user has set `leave_timeout`, even if to its default.
             pub is_leave_timeout_explicit: bool,
+            /// What the runtime has found at `state_dir`.
+            pub state_disk: $crate::model::StateDisk,
         }
 
         impl Default for Settings {
@@ -45,6 +47,7 @@ macro_rules! settings {
                     is_message_grace_explicit: false,
                     is_seal_explicit: false,
                     is_leave_timeout_explicit: false,
+                    state_disk: $crate::model::StateDisk::Unused,
                 }
             }
         }

@@ -24,7 +24,7 @@ const SELECTORS: [&str; 11] = [
 ];
 
 /// The loopback address that reaches `peer`, if it is on this machine.
-fn loopback_for(peer: &str) -> Option<&'static str> {
+pub(crate) fn loopback_for(peer: &str) -> Option<&'static str> {
     let Ok(SeedSource::Host(HostPort { host, .. })) = SeedSource::parse(peer) else { return None };
     match host {
         Host::Ip(ip) if ip.to_canonical().is_loopback() => {

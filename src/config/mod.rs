@@ -8,7 +8,7 @@
 pub mod address;
 mod backplane;
 mod declare;
-mod defaults;
+pub(crate) mod defaults;
 pub(crate) mod document;
 mod dump;
 mod form;

@@ -3,7 +3,7 @@
 use super::address::HostPort;
 use super::ports::Ports;
 pub use super::table::Settings;
-use crate::model::{NAME_MAX, PUBLISHER_TAG, Sealing, Tags, WEIGHT_TAG, ZONE_TAG};
+use crate::model::{NAME_MAX, PUBLISHER_TAG, Sealing, StateDisk, Tags, WEIGHT_TAG, ZONE_TAG};
 
 /// Minimum time for which a departed life is remembered, as a multiple of `suspicion_stalled`. A
 /// member that was cut off can revive the others until it has noticed that they are gone.
@@ -62,9 +62,19 @@ impl Settings {
         if self.is_leave_timeout_explicit { self.leave_timeout } else { JOB_STOP_TIME }
     }
 
-    /// Whether the node keeps its shared values in a file. Observers ignore `shared_file`.
-    pub fn saves_shared(&self) -> bool {
+    /// Whether the node uses `shared_file`. Observers ignore it.
+    pub fn has_shared_file(&self) -> bool {
         !self.shared_file.is_empty() && !self.observer
+    }
+
+    /// Whether the node saves its shared values, in `shared_file` or in `state_dir`.
+    pub fn saves_shared(&self) -> bool {
+        self.saves_for_good() || self.state_disk == StateDisk::Temporary
+    }
+
+    /// Whether the saved values outlast a reboot and a replacement of the node's container.
+    pub fn saves_for_good(&self) -> bool {
+        self.has_shared_file() || self.state_disk == StateDisk::Lasting
     }
 
     /// What the node's record states about sealing.

@@ -438,10 +438,17 @@ settings! {
         /// keys have a separate budget of the same size. Use the same value on all members.
         66 max_shared_size: usize = "16MiB", Size in "1KiB..1GiB", Live;
 
-        /// File in which this node saves the shared values, so that they survive a restart of all
-        /// members. The directory must exist and be writable. Workers on one host can use the same
-        /// path. The file is not encrypted. Observers ignore this setting. If empty, shared values
-        /// are kept only in memory.
+        /// Directory in which this node saves the shared values, unencrypted, so that they survive
+        /// a restart of all members. Each cluster gets a subdirectory. If empty, a member with a
+        /// fixed port or port range uses systemd's STATE_DIRECTORY, or else the user's state
+        /// directory, such as ~/.local/state/cluster-gossip. With off, the node uses no directory.
+        /// Observers ignore this setting.
+        79 state_dir: String = "", Text(parse::path) in "off, or path of a directory", Fixed;
+
+        /// File in which this node saves the shared values, instead of state_dir. The directory
+        /// must exist and be writable. Workers on one host can use the same path. The file is not
+        /// encrypted. If a member with a fixed port or port range has such a file, the other
+        /// members keep no copy in their state_dir. Observers ignore this setting.
         67 shared_file: String = "", Text(parse::path) in "path of a file", Fixed;
     }
 

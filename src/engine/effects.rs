@@ -46,6 +46,8 @@ pub(super) enum Effect {
     AnnounceStage,
     /// A first member is known besides this node.
     FirstPeer,
+    /// This member starts alone, with the values of a state directory that was last used then.
+    StartedOutdated(Time),
     /// This member has become synced.
     Synced,
     /// This node is not synced, and has been equal to this peer.

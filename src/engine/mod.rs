@@ -395,6 +395,7 @@ impl Engine {
                 }
                 Effect::Announce(life) => self.rumors.announce(cx, life),
                 Effect::AnnounceStage => self.rumors.announce_stage(cx),
+                Effect::StartedOutdated(since) => self.carrier.on_absence(cx, since, cx.now),
                 Effect::Synced => self.on_synced(),
                 Effect::FirstPeer => self.on_first_peer(),
                 Effect::Equal(equality) => {

@@ -68,8 +68,8 @@ pub const GOSSIP_WAIT_ROSTER: i32 = 5;
 /// Value of `wait`: the node no longer leads in the term `number`; see gossip_leads. An error of
 /// the wait ends the term too.
 pub const GOSSIP_WAIT_TERM_END: i32 = 6;
-/// Value of `wait`: the shared values that the node held when the watch began are in its
-/// shared_file, as in gossip_wait_saved.
+/// Value of `wait`: the shared values that the node held when the watch began are on disk, as
+/// in gossip_wait_saved.
 pub const GOSSIP_WAIT_SAVED: i32 = 8;
 /// Value of `wait`: all present members have seen the weight, tags and name that the node had when
 /// the watch began. To drain a node, set its weight to 0 and wait for this.
@@ -122,7 +122,7 @@ pub(super) fn goal(wait: i32, number: u64) -> Result<Goal> {
 /// Use gossip_state or gossip_wait_synced to see when it has joined. End the node with gossip_leave
 /// and gossip_close. You still own the configuration; later changes of it do not affect the node.
 ///
-/// GOSSIP_ERR_BAD_SETTING (settings contradict each other, or shared_file cannot be used),
+/// GOSSIP_ERR_BAD_SETTING (settings contradict each other, or saved values cannot be used),
 /// GOSSIP_ERR_BIND, GOSSIP_ERR_ADVERTISE, GOSSIP_ERR_NO_RESOURCES; errbuf has the details.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn gossip_open(
@@ -404,7 +404,7 @@ pub extern "C" fn gossip_leave_nowait(node: gossip_node) -> gossip_status {
 /// Leaves the cluster, and waits only for the flush of gossip_leave. That takes at most
 /// leave_timeout, or longer while receivers of messages make progress. Returns at once if the node
 /// has nothing to flush. For destructors and exit handlers. Includes gossip_stop_jobs. Also
-/// waits for the last save of the shared_file.
+/// waits for the last save of the shared values.
 ///
 /// GOSSIP_ERR_TIMEOUT if shared values, journal entries, bans or messages may be lost.
 /// GOSSIP_ERR_FAILED.

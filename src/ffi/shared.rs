@@ -200,12 +200,12 @@ pub unsafe extern "C" fn gossip_unshare(
     }
 }
 
-/// Waits until the shared values that this node holds now are in its shared_file, and on disk.
-/// Without this call, the node saves shortly after each change, and when it leaves or closes.
+/// Waits until the shared values that this node holds now would survive a power failure. Without
+/// this call, the node syncs its files shortly after each change, and when it leaves or closes.
 ///
 /// timeout_ms as in gossip_wait_synced. GOSSIP_ERR_TIMEOUT, GOSSIP_ERR_NO_RESOURCES (the save has
-/// failed, as on a full disk; the node retries), GOSSIP_ERR_BAD_SETTING (the node has no file, or
-/// another file has taken its place); errbuf has the details.
+/// failed, as on a full disk; the node retries), GOSSIP_ERR_BAD_SETTING (the node has no lasting
+/// disk, or another file has taken its file's place); errbuf has the details.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn gossip_wait_saved(
     node: gossip_node,

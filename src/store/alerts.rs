@@ -36,6 +36,7 @@ const CAUSES: &[&str] = &[
     "stalled_receiver",
     "test_cut",
     "unreached",
+    "unsaved",
     "version",
 ];
 

@@ -29,7 +29,7 @@ pub(crate) enum Goal {
     Roster(u64),
     /// The node does not lead in this term.
     TermEnd(u64),
-    /// The shared values that the node held when the wait began are in its file.
+    /// The shared values that the node held when the wait began are on a lasting disk.
     Saved,
     /// All present members have the record that the node had when the wait began.
     Announced,
@@ -56,7 +56,9 @@ impl Goal {
         let messages = || *ticket.get_or_init(|| store.request_acknowledgements());
         let is_reached = match self {
             Goal::Left => return store.departure(),
-            Goal::Saved => return store.save_result(*ticket.get_or_init(|| store.request_save())),
+            Goal::Saved => {
+                return store.saved_for_good(*ticket.get_or_init(|| store.request_save()));
+            }
             Goal::Announced => {
                 store.is_announced(*ticket.get_or_init(|| store.request_announcement()))
             }

@@ -18,4 +18,5 @@ pub mod sealed;
 pub mod segment;
 pub mod shared;
 pub mod shared_file;
+pub mod shared_log;
 pub mod value;

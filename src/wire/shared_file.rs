@@ -95,7 +95,7 @@ impl Record {
         }
     }
 
-    fn is_valid(&self) -> bool {
+    pub(super) fn is_valid(&self) -> bool {
         check_shared(&self.key).is_ok()
             && self.stamp < COUNTER_LIMIT
             && MemberId::new(&self.writer_id).is_some()

@@ -29,6 +29,7 @@ mod services;
 mod settings;
 mod shared;
 mod shared_file;
+mod state_dir;
 mod test_cut;
 mod trace;
 mod version;

@@ -4,7 +4,7 @@
 use std::fs;
 use std::time::Duration;
 
-use cluster_gossip::wire::shared_file::{Unreadable, decode, encode};
+use cluster_gossip::wire::shared_file::{Content, Unreadable, decode, encode};
 use cluster_gossip::{Config, ErrorKind, Event, EventKinds, Filter, Node, SetOptions, Value};
 
 const LONG: Option<Duration> = Some(Duration::from_secs(60));
@@ -149,39 +149,122 @@ fn every_truncation_and_bit_flip_is_detected() {
     }
 }
 
-fn truncated_files_are_reported_and_kept(name: &str, step: usize) {
-    let ((path, config), whole) = (prepare(name), golden());
-    for (count, end) in (0..whole.len()).step_by(step).enumerate() {
+fn assert_refused(config: &Config, path: &str) {
+    let before = fs::read(path).unwrap();
+    let error = Node::open(config).unwrap_err();
+    let has_advice = error.message().contains("corrupt") && error.message().contains("delete");
+    assert!(has_advice && error.message().contains(path), "{error}");
+    assert_eq!(fs::read(path).unwrap(), before);
+}
+
+#[test]
+fn lone_node_refuses_a_truncated_file() {
+    let ((path, config), whole) = (prepare("cut"), golden());
+    for end in (0..whole.len()).step_by(97) {
         fs::write(&path, &whole[..end]).unwrap();
-        let node = Node::open(&config).unwrap();
-        assert_eq!(keys(&node), [""; 0]);
-        let warnings = close(node);
-        assert!(matches!(&warnings[..], [w] if w.contains("corrupt")), "{end}: {warnings:?}");
-        let suffix = if count == 0 { String::new() } else { format!(".{}", count + 1) };
-        assert_eq!(fs::read(format!("{path}.broken{suffix}")).unwrap(), whole[..end]);
-        assert_eq!(saved_keys(&path), [""; 0]);
+        assert_refused(&config, &path);
     }
-}
-
-#[test]
-fn truncated_pending_file_is_reported_and_kept() {
-    let (path, config) = prepare("pending");
+    fs::remove_file(&path).unwrap();
     let pending = format!("{path}.pending.ab");
-    fs::write(&pending, &golden()[..40]).unwrap();
-    let warnings = close(Node::open(&config).unwrap());
-    assert!(matches!(&warnings[..], [w] if w.contains("pending.ab")), "{warnings:?}");
-    assert_eq!(fs::read(pending).unwrap(), golden()[..40]);
+    fs::write(&pending, &whole[..40]).unwrap();
+    assert_refused(&config, &pending);
 }
 
 #[test]
-fn truncated_file_is_reported_and_kept() {
-    truncated_files_are_reported_and_kept("cut", 97);
+fn peer_repairs_a_truncated_file_only_if_it_has_values() {
+    let (path, config) = prepare("repair");
+    fs::write(&path, &golden()[..90]).unwrap();
+    let peer = Node::open(&config.clone().shared_file("")).unwrap();
+    let config = config.seeds([peer.address().unwrap()]);
+    let node = Node::open(&config).unwrap();
+    let error = node.wait_synced(LONG).unwrap_err();
+    assert!(error.message().contains(&path), "{error}");
+    node.close().unwrap();
+    assert_eq!(fs::read(&path).unwrap(), golden()[..90]);
+
+    peer.share("k", 1).unwrap();
+    let node = Node::open(&config).unwrap();
+    node.wait_synced(LONG).unwrap();
+    node.wait_saved(LONG).unwrap();
+    assert_eq!(saved_keys(&path), ["k"]);
+    assert_eq!(fs::read(format!("{path}.broken")).unwrap(), golden()[..90]);
+}
+
+/// Opens a node whose data file is so large that changes stay in the log.
+fn open_large(name: &str) -> (Node, String, Config) {
+    let (path, config) = prepare(name);
+    let node = Node::open(&config).unwrap();
+    node.share("large", vec![7u8; 100_000]).unwrap();
+    node.close().unwrap();
+    (Node::open(&config).unwrap(), path, config)
+}
+
+fn pending_files(path: &str) -> Vec<String> {
+    let entries = fs::read_dir(std::path::Path::new(path).parent().unwrap()).unwrap();
+    let paths = entries.map(|entry| entry.unwrap().path().display().to_string());
+    paths.filter(|path| path.contains(".pending.")).collect()
+}
+
+/// Copies the files of a running node, as a crash would leave them.
+fn crash_copy(path: &str, name: &str) -> (String, Config) {
+    let (copy, config) = prepare(name);
+    for file in pending_files(path).iter().map(String::as_str).chain([path]) {
+        fs::copy(file, format!("{copy}{}", &file[path.len()..])).unwrap();
+    }
+    (copy, config)
 }
 
 #[test]
-#[ignore = "slow"]
-fn file_truncated_at_each_byte_is_reported_and_kept() {
-    truncated_files_are_reported_and_kept("cut-all", 1);
+fn returned_write_is_in_the_log_and_leaves_the_data_file_alone() {
+    let (node, path, _) = open_large("log");
+    let before = fs::read(&path).unwrap();
+    node.share("new", 1).unwrap();
+    node.unshare("large").unwrap();
+    assert_eq!(keys(&Node::open(&crash_copy(&path, "log-copy").1).unwrap()), ["new"]);
+    node.wait_saved(LONG).unwrap();
+    let [log] = &pending_files(&path)[..] else { panic!("{:?}", pending_files(&path)) };
+    assert!(fs::read(log).unwrap().len() < 500 && fs::read(&path).unwrap() == before);
+    node.close().unwrap();
+    assert_eq!((saved_keys(&path), pending_files(&path)), (vec!["new".to_owned()], vec![]));
+}
+
+#[test]
+fn log_is_compacted_when_it_outgrows_the_data_file() {
+    let (node, path, _) = open_large("compaction");
+    for round in 0..30 {
+        node.share("k", vec![round; 10_000]).unwrap();
+        node.wait_saved(LONG).unwrap();
+        let size: usize = pending_files(&path).iter().map(|it| fs::read(it).unwrap().len()).sum();
+        assert!(size <= fs::read(&path).unwrap().len(), "round {round}");
+    }
+    let restarted = Node::open(&crash_copy(&path, "compaction-copy").1).unwrap();
+    assert_eq!(value(&restarted, "k"), Some(vec![29u8; 10_000].into()));
+}
+
+#[test]
+fn torn_log_opens_and_damaged_log_is_refused() {
+    let (node, path, _) = open_large("torn");
+    ["first", "second"].iter().for_each(|key| _ = node.share(key, 1).unwrap());
+    let with_log = |name, change: fn(&mut Vec<u8>)| {
+        let (copy, config) = crash_copy(&path, name);
+        let log = pending_files(&copy).remove(0);
+        let mut bytes = fs::read(&log).unwrap();
+        change(&mut bytes);
+        fs::write(&log, bytes).unwrap();
+        (log, config)
+    };
+    let (_, config) = with_log("torn-end", |bytes| bytes.truncate(bytes.len() - 1));
+    assert!(keys(&Node::open(&config).unwrap()).starts_with(&["first".into(), "large".into()]));
+    let (log, config) = with_log("torn-middle", |bytes| bytes[70] ^= 1);
+    assert_refused(&config, &log);
+}
+
+#[test]
+fn running_worker_publishes_a_write_that_only_the_disk_has() {
+    let (survivor, _, config) = open_large("adoption");
+    let writer = Node::open(&config).unwrap();
+    writer.share("unsent", 1).unwrap();
+    crate::node::until("the survivor has it", || value(&survivor, "unsent").is_some());
 }
 
 #[test]
@@ -211,14 +294,18 @@ fn unusable_file_fails_the_open_and_stays_as_it_is() {
 
 #[test]
 fn file_beyond_the_limit_opens_unless_the_limit_was_lowered() {
-    let (_, config) = prepare("limit");
+    let (path, config) = prepare("limit");
     let config = config.max_shared_size(2048);
-    // Like the sides of a partition, the nodes do not see each other's writes.
-    let nodes = ["a", "b"].map(|key| (key, Node::open(&config).unwrap()));
-    for (key, node) in nodes {
+    // The sides of a partition do not see each other's writes.
+    let [a, b] = ["a", "b"].map(|key| {
+        let node = Node::open(&config).unwrap();
         node.share(key, vec![0u8; 1500]).unwrap();
         node.close().unwrap();
-    }
+        let bytes = fs::read(&path).unwrap();
+        fs::remove_file(&path).unwrap();
+        decode(&bytes).unwrap()
+    });
+    fs::write(&path, encode(&Content { records: [a.records, b.records].concat(), ..a })).unwrap();
     let error = Node::open(&config.clone().max_shared_size(2000)).unwrap_err();
     assert!(error.message().contains("max_shared_size is 2000"), "{error}");
     assert_eq!(keys(&Node::open(&config).unwrap()), ["a", "b"]);
@@ -452,7 +539,8 @@ fn deleted_lock_file_lets_no_worker_undo_a_save() {
             quick.share(&format!("key-{round}"), 1).unwrap();
             quick.wait_saved(LONG).unwrap();
         });
-        assert!(saved_keys(&path).contains(&format!("key-{round}")));
+        let restarted = Node::open(&crash_copy(&path, "lock-copy").1).unwrap();
+        assert!(keys(&restarted).contains(&format!("key-{round}")));
     }
     assert_eq!([close(slow), close(quick)], [[""; 0]; 2]);
 }

@@ -63,7 +63,6 @@ class Cluster:
         self.ends: list[Change] = []
         node.on_change(self.ends.append, kinds=Kind.MEMBER_DEAD | Kind.MEMBER_LEFT)
         self.listener = socket.create_server(("127.0.0.1", 0))
-        # The recipes write shared.db into their working directory.
         self.recipes = folder / "recipes"
         shutil.copytree(RECIPES, self.recipes, ignore=shutil.ignore_patterns("*.db*"))
 

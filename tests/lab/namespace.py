@@ -11,7 +11,9 @@ import contextlib
 import ctypes
 import functools
 import os
+import shutil
 import subprocess
+import tempfile
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import Any
@@ -66,6 +68,9 @@ class Namespace(contextlib.ExitStack):
         if self._keeper.stdout.readline() != "ready\n":
             reason = self._keeper.communicate()[1].strip()
             raise UnavailableError(f"cannot create a network namespace: {reason}")
+        # The host's own disk, so that saved values do not cross a partition.
+        self.state_home = Path(tempfile.mkdtemp(prefix="lab-state-"))
+        self.callback(shutil.rmtree, self.state_home, ignore_errors=True)
         self.callback(self._keeper.communicate)
         # `ip` accepts this PID as the name of the namespace.
         self.pid = self._keeper.pid
@@ -74,6 +79,7 @@ class Namespace(contextlib.ExitStack):
         # The start of a command line that runs in the namespace. Each command gets private mounts,
         # so it can replace /etc/resolv.conf, for example, without affecting another process.
         self.prefix: list[str] = [*enter, "unshare", "--mount"]
+        self.prefix += ["env", f"XDG_STATE_HOME={self.state_home}"]
 
     # ---- programs
 

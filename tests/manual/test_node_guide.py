@@ -30,7 +30,6 @@ def desk(tmp_path):
         opened.env.update(PORT=str(free_ports()), HOST="127.0.0.1")
         ports = f"127.0.0.1:{opened.port}-{opened.port + PORT_COUNT - 1}"
         opened.env.update(CLUSTER_GOSSIP_BIND=ports, CLUSTER_GOSSIP_SEEDS=ports)
-        opened.env.update(CLUSTER_GOSSIP_SHARED_FILE="shared.db")
         opened.blocks = opened.open(PAGE).blocks | opened.open(REFERENCE).blocks
         yield opened
 

@@ -5,7 +5,7 @@ use cluster_gossip::config::table::{GROUPS, Group, ROWS, Setting, find};
 use cluster_gossip::error::Status;
 
 /// The settings that most applications use. Each gets a section, in this order.
-const COMMON: [&str; 15] = [
+const COMMON: [&str; 16] = [
     "cluster",
     "bind",
     "seeds",
@@ -15,6 +15,7 @@ const COMMON: [&str; 15] = [
     "id",
     "name",
     "tags",
+    "state_dir",
     "shared_file",
     "state_file",
     "bootstrap_timeout",

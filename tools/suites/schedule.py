@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import contextlib
 import os
+import shutil
 import signal
 import subprocess
 import time
@@ -37,10 +38,13 @@ class Running:
         # The time limit counts from here.
         self.unhindered_since = self.start
         nice = ["nice", "-n", str(NICENESS)] if step.computes else []
+        # Nodes save their values, which must reach neither the user's home nor the next run.
+        state = log.with_suffix(".state").absolute()
+        shutil.rmtree(state, ignore_errors=True)
         with log.open("wb") as output:
             self.process = subprocess.Popen(
                 [*nice, "bash", "-c", step.command],
-                env={**env, "TEST_STEP": step.name},
+                env={**env, "TEST_STEP": step.name, "XDG_STATE_HOME": str(state)},
                 stdin=subprocess.DEVNULL,
                 stdout=output,
                 stderr=subprocess.STDOUT,

@@ -1238,7 +1238,7 @@ gossip_unshare(gossip_node node, std::string_view key) {
     return c_seq;
 }
 
-/// Waits until the shared values that this node holds now are in its shared_file, and on disk.
+/// Waits until the shared values that this node holds now would survive a power failure.
 inline result<bool>
 gossip_wait_saved(gossip_node node, milliseconds timeout_ms, std::string *why = nullptr) {
     char errbuf[1];

@@ -298,8 +298,8 @@ public:
     result<void> try_max_shared_size(std::uint64_t value) {
         return put("max_shared_size", setting_text(value));
     }
-    /// File in which this node saves the shared values, so that they survive a restart of all
-    /// members. Default: none. Allowed: path of a file.
+    /// File in which this node saves the shared values, instead of state_dir. Default: none.
+    /// Allowed: path of a file.
     result<void> try_shared_file(std::string_view value) {
         return put("shared_file", setting_text(value));
     }
@@ -350,6 +350,11 @@ public:
     /// secret. Default: none. Allowed: path of a file.
     result<void> try_secret_file(std::string_view value) {
         return put("secret_file", setting_text(value));
+    }
+    /// Directory in which this node saves the shared values, unencrypted, so that they survive a
+    /// restart of all members. Default: none. Allowed: off, or path of a directory.
+    result<void> try_state_dir(std::string_view value) {
+        return put("state_dir", setting_text(value));
     }
 
 #if CLUSTER_GOSSIP_EXCEPTIONS
@@ -469,6 +474,7 @@ public:
     C &require_peer(bool value) { return checked(try_require_peer(value)); }
     C &defaults(std::uint64_t value) { return checked(try_defaults(value)); }
     C &secret_file(std::string_view value) { return checked(try_secret_file(value)); }
+    C &state_dir(std::string_view value) { return checked(try_state_dir(value)); }
 #endif
 
 private:

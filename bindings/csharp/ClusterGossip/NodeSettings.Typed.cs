@@ -652,8 +652,8 @@ namespace ClusterGossip
         }
 
         /// <summary>
-        /// File in which this node saves the shared values, so that they survive a restart of all
-        /// members. Default: none. Allowed: path of a file.
+        /// File in which this node saves the shared values, instead of state_dir. Default: none.
+        /// Allowed: path of a file.
         /// </summary>
         public string? SharedFile
         {
@@ -770,6 +770,16 @@ namespace ClusterGossip
         {
             get => Typed<string?>("secret_file");
             set => this["secret_file"] = value;
+        }
+
+        /// <summary>
+        /// Directory in which this node saves the shared values, unencrypted, so that they survive
+        /// a restart of all members. Default: none. Allowed: off, or path of a directory.
+        /// </summary>
+        public string? StateDir
+        {
+            get => Typed<string?>("state_dir");
+            set => this["state_dir"] = value;
         }
     }
 }

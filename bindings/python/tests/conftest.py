@@ -9,6 +9,7 @@ import subprocess
 import sys
 import textwrap
 import time
+import uuid
 from pathlib import Path
 from typing import Any, Callable, Iterator, List, Optional, TypeVar
 
@@ -40,6 +41,21 @@ def pytest_configure(config: pytest.Config) -> None:
     if os.name == "posix" and sys.prefix == sys.base_prefix and packages.is_dir():
         site.addsitedir(str(packages))
         sys.executable = str(ROOT / "build/venv/bin/python")
+
+
+@pytest.fixture(scope="session", autouse=True)
+def _state_home(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """Keeps the state directories of nodes out of the user's home."""
+    home = tmp_path_factory.mktemp("state")
+    os.environ.pop("STATE_DIRECTORY", None)
+    os.environ["XDG_STATE_HOME"] = str(home)
+    return home
+
+
+@pytest.fixture(autouse=True)
+def _state_of_test(_state_home: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Keeps the values that one test saves from the next test."""
+    monkeypatch.setenv("XDG_STATE_HOME", str(_state_home / uuid.uuid4().hex))
 
 
 def until(what: str, probe: Callable[[], T]) -> T:

@@ -194,17 +194,15 @@ def test_eight_workers_killed_200_times_lose_no_saved_write(tmp_path: Path) -> N
     kill_workers(tmp_path / "shared", workers=8, kills=200)
 
 
-@pytest.mark.slow
-def test_stuck_lock_fails_the_save_but_not_the_open(open_node: Open, tmp_path: Path) -> None:
+def test_stuck_lock_fails_neither_the_open_nor_a_save(open_node: Open, tmp_path: Path) -> None:
     import fcntl
 
     with open(tmp_path / "shared.lock", "w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         node = open_node(shared_file=str(tmp_path / "shared"))
         node.share("k", 1)
-        with pytest.raises(cg.NoResourcesError, match="another process has held"):
-            node.wait_saved(PATIENCE)
-    node.wait_saved(PATIENCE)
+        node.wait_saved(PATIENCE)
+        assert open_node(shared_file=str(tmp_path / "shared")).get_shared("k").value == 1
 
 
 @pytest.mark.parametrize("stop", ["close", "kill"])
@@ -296,25 +294,15 @@ except BadSettingError as error:
     in_small_file_system(tmp_path, code)
 
 
-def test_corrupt_file_is_reported_without_a_log_subscription(tmp_path):
+def test_corrupt_file_fails_the_open_of_a_lone_node(tmp_path):
     path = tmp_path / "shared"
     run(OPEN + "node.share('flag', 1)", str(path))
     path.write_bytes(path.read_bytes()[:-1])
-    status, _, err = ending(program(OPEN, str(path)))
-    assert status == 0
-    assert err.count("is truncated or corrupt") == 1, err
-
-
-@pytest.mark.slow
-def test_corrupt_file_is_reported_while_its_lock_is_held(tmp_path):
-    path = tmp_path / "shared"
-    path.touch()
-    hold = "import fcntl; lock = open(sys.argv[1] + '.lock', 'w'); fcntl.flock(lock, fcntl.LOCK_EX)"
-    _, _, err = ending(program(hold + OPEN, str(path)))
-    assert "is truncated or corrupt, and cannot be locked" in err
+    with pytest.raises(cg.BadSettingError, match="is truncated or corrupt"):
+        saved(path)
 
 
 def test_exit_of_the_last_member_without_a_file_is_reported():
     status, _, err = ending(program(OPEN + "node.share('flag', 1)", ""))
     assert status == 0
-    assert err.count("set shared_file to keep them") == 1, err
+    assert err.count("set state_dir or shared_file") == 1, err

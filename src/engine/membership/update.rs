@@ -53,6 +53,15 @@ pub(crate) fn report_stage(cx: &mut Context, life: LifeId) {
 /// Makes this member synced. Its stage changes first, so that an application which has waited for
 /// the sync finds the node among the owners.
 pub(crate) fn become_synced(cx: &mut Context) {
+    if !cx.store.settle_damage() {
+        return;
+    }
+    // A node that starts alone may still meet a cluster that has run all the time.
+    if let Some(since) = cx.store.settle_outdated(cx.now)
+        && cx.members.synced_peers() == 0
+    {
+        cx.effects.push(Effect::StartedOutdated(since));
+    }
     set_own_stage(cx, JoinStage::Synced);
     cx.store.set_synced();
     cx.effects.push(Effect::Synced);

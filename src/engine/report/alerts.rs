@@ -10,6 +10,8 @@ use std::time::Duration;
 use crate::engine::context::Context;
 use crate::engine::membership::local;
 use crate::engine::telemetry::warnings::WARNING_INTERVAL;
+use crate::error::Status;
+use crate::model::StateDisk;
 use crate::model::keys::key;
 use crate::store::SetRequest;
 use crate::time::Time;
@@ -30,9 +32,30 @@ struct Alert {
 pub(crate) struct PublishedAlerts {
     current: BTreeMap<&'static str, Alert>,
     published: String,
+    /// At the last update, no member saved the shared values.
+    is_unsaved: bool,
 }
 
 impl PublishedAlerts {
+    /// Reports shared values that no member saves for good, if this node was meant to.
+    fn check_saved(&mut self, cx: &mut Context) {
+        let is_unsaved =
+            matches!(cx.settings.state_disk, StateDisk::Missing | StateDisk::Temporary)
+                && cx.store.is_synced()
+                && cx.store.latest_shared_stamp() > 0
+                && !cx.store.marks(cx.now).any(|mark| mark.saves);
+        let was_unsaved = std::mem::replace(&mut self.is_unsaved, is_unsaved);
+        let Some(why) = cx.store.why_unsaved().filter(|_| is_unsaved) else {
+            self.current.remove("unsaved");
+            return;
+        };
+        let text = format!("no member saves the shared values for good; on this node, {why}");
+        cx.store.alerts.raise("unsaved", &text);
+        if !was_unsaved {
+            cx.warn_now("unsaved", Status::BadSetting, text);
+        }
+    }
+
     /// Updates the entry. Call it about once a second.
     pub(crate) fn update(&mut self, cx: &mut Context) {
         let now = cx.now;
@@ -43,6 +66,7 @@ impl PublishedAlerts {
         if let Some(error) = cx.store.save_failure() {
             cx.store.alerts.raise("shared_file", error.message());
         }
+        self.check_saved(cx);
         if let Some(warning) = cx.store.job_failures.ended_warning() {
             cx.store.alerts.raise("job_ended", &warning);
         }

@@ -29,7 +29,7 @@ pub(super) fn missing(shared: &Shared, goal: Goal, waited: Option<Duration>) -> 
         Goal::Roster(_) => format!("the roster has not changed{after}"),
         Goal::TermEnd(term) => format!("this node still leads in term {term}{after}"),
         Goal::Saved => {
-            let path = &shared.store.settings().shared_file;
+            let path = shared.shared_file.as_ref().map_or("".as_ref(), |file| file.path());
             format!("the shared values are still being saved to {path:?}{after}")
         }
         Goal::Announced => {

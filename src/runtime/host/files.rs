@@ -57,6 +57,29 @@ fn move_write_through(from: &Path, to: &Path) -> bool {
     unsafe { MoveFileExW(from.as_ptr(), to.as_ptr(), flags) != 0 }
 }
 
+/// Whether a path is in memory or in a container's own layer, which a reboot or a new container
+/// discards.
+#[cfg(target_os = "linux")]
+pub(crate) fn is_temporary(path: &Path) -> bool {
+    /// The magic numbers of tmpfs, ramfs and overlayfs.
+    const TEMPORARY: [u32; 3] = [0x0102_1994, 0x8584_58f6, 0x794c_7630];
+
+    let Ok(path) = std::ffi::CString::new(path.as_os_str().as_encoded_bytes()) else {
+        return false;
+    };
+    // SAFETY: the structure has only integers, for which zero is valid.
+    let mut found: libc::statfs = unsafe { std::mem::zeroed() };
+    // SAFETY: the string ends with a NUL, and both arguments outlive the call.
+    let result = unsafe { libc::statfs(path.as_ptr(), &raw mut found) };
+    result == 0 && TEMPORARY.contains(&(found.f_type as u32))
+}
+
+/// Other systems keep home directories on a disk.
+#[cfg(not(target_os = "linux"))]
+pub(crate) fn is_temporary(_path: &Path) -> bool {
+    false
+}
+
 /// Whether the permissions let this process write to a file or a directory. It changes nothing.
 #[cfg(unix)]
 pub(crate) fn is_writable(path: &Path) -> bool {

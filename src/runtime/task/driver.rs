@@ -123,7 +123,8 @@ impl Driver {
             return self.shared.next_flush_turn().map(|turn| turn.min(next));
         }
         let members = &self.shared.store.members;
-        if let Some(why) = self.loopback.as_mut().and_then(|check| check.fault(members)) {
+        let fault = self.loopback.as_mut().and_then(|check| check.fault(members));
+        if let Some(why) = fault.or_else(|| self.shared.store.start_refusal()) {
             self.shared.fail(&why);
             return None;
         }

@@ -13,6 +13,7 @@ pub(crate) mod open;
 mod plaintext;
 mod secret_file;
 pub(crate) mod shared_file;
+pub(crate) mod state_dir;
 pub(crate) mod state_file;
 pub(crate) mod stderr;
 pub(crate) mod tracer;

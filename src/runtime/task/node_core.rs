@@ -366,6 +366,21 @@ impl Shared {
         }
     }
 
+    /// Makes the shared value that the application has written as the entry `seq` survive the death
+    /// of this process: appends it to the log, and hands it to the kernel for a peer.
+    pub(crate) fn secure_write(&self, key: &str, seq: u64) {
+        signals::uncancelled(|| {
+            if let Some(file) = &self.shared_file {
+                file.log_write(&self.store, key);
+            }
+            // A worker may hold the engine's lock while it calls a waker of the application.
+            if !worker::serves_nodes() {
+                // Fails only if the node has closed or failed meanwhile.
+                let _ = self.with_engine(|engine, now| engine.handle_shared_write(now, seq));
+            }
+        });
+    }
+
     /// Changes live settings. A failure changes nothing.
     pub(crate) fn reconfigure(
         &self,

@@ -115,7 +115,7 @@ impl Store {
     pub(super) fn report_forgotten(&self, now: Time, former: Option<Entry>) {
         if let Some(former) = former.filter(|former| !former.head().deleted) {
             self.report_shared(&self.without_value(now, &former), Some(&former));
-            self.note_unsaved();
+            self.note_unsaved(former.key());
         }
     }
 

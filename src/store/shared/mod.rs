@@ -13,9 +13,10 @@ mod draft;
 mod early_reads;
 pub mod index;
 pub(crate) mod mark;
+mod recovery;
 mod refusal;
 mod report;
-mod saving;
+pub(crate) mod saving;
 pub(crate) mod snapshot;
 mod startup;
 mod tombstones;
@@ -46,6 +47,7 @@ pub(super) struct Shared {
     startup: startup::Startup,
     early_reads: early_reads::EarlyReads,
     saving: saving::Saving,
+    recovery: recovery::Recovery,
 }
 
 /// What has happened since the engine's last look.
@@ -90,7 +92,7 @@ impl Store {
         if version.head().deleted {
             self.trim_tombstones(index, version.head().received, Some(version));
         }
-        self.note_unsaved();
+        self.note_unsaved(version.key());
     }
 
     /// Offers the version that replaces the value `former`. The caller holds the index's lock.

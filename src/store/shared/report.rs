@@ -45,7 +45,7 @@ impl Store {
             ),
             Reading::gauge(
                 "shared_file_failing",
-                "1 while this node cannot save shared_file, for example because the disk is full",
+                "1 while this node cannot save the shared values, for example on a full disk",
                 is_failing.into(),
             ),
         ]

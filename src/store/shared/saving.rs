@@ -3,24 +3,43 @@
 //!
 //! Locks: that of the progress is taken under the index and under the table of goals.
 
+use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use crate::error::{Error, Result, Status};
 use crate::lock::Mutex;
+use crate::model::StateDisk;
 use crate::store::Store;
+use crate::store::shared::index::is_placeholder;
 use crate::store::shared::snapshot;
 use crate::time::Time;
 use crate::wire::shared_file::Record;
+
+/// Number of changed keys above which a save takes all keys. It is about the most that the default
+/// `max_shared_size` holds.
+const CHANGED_KEYS_MAX: usize = 200_000;
 
 #[derive(Debug, Default)]
 pub(super) struct Saving {
     /// The index has changed since the last save began.
     is_dirty: AtomicBool,
+    /// The keys of those changes; `None` for all keys. No lock is taken under it.
+    changed: Mutex<Option<BTreeSet<Box<str>>>>,
+    /// This node keeps no copy, because another member has a `shared_file`.
+    is_suspended: AtomicBool,
     /// The host was warned that its values end with this node.
     has_warned: AtomicBool,
     /// That warning, if no subscription could receive it.
     unread_warning: Mutex<Option<String>>,
     progress: Mutex<Progress>,
+}
+
+/// What a save must write.
+pub(crate) struct Unsaved {
+    /// Ordered by key.
+    pub records: Vec<Record>,
+    /// These are all versions that the node holds, and not only the changed ones.
+    pub is_complete: bool,
 }
 
 #[derive(Debug, Default)]
@@ -38,8 +57,11 @@ struct Progress {
 }
 
 impl Store {
-    /// Notes that a task does the saves from now on.
+    /// Notes that a task does the saves from now on, and that its files have the present versions.
     pub(crate) fn attach_saver(&self) {
+        *self.shared.saving.changed.lock() = Some(BTreeSet::new());
+        // The first save creates a missing file, and updates the cluster name in an old one.
+        self.shared.saving.is_dirty.store(true, Ordering::SeqCst);
         self.shared.saving.progress.lock().has_saver = true;
     }
 
@@ -75,7 +97,14 @@ impl Store {
     }
 
     /// Notes a change of the index, whose write lock the caller holds.
-    pub(super) fn note_unsaved(&self) {
+    pub(super) fn note_unsaved(&self, key: &str) {
+        let mut changed = self.shared.saving.changed.lock();
+        if let Some(keys) = changed.as_mut().filter(|keys| !keys.contains(key)) {
+            keys.insert(key.into());
+            // While the disk hangs, keys that come and go must not fill the memory.
+            changed.take_if(|keys| keys.len() > CHANGED_KEYS_MAX);
+        }
+        drop(changed);
         let is_dirty = &self.shared.saving.is_dirty;
         if !is_dirty.load(Ordering::Relaxed) {
             is_dirty.store(true, Ordering::SeqCst);
@@ -131,12 +160,44 @@ impl Store {
         progress.awaited
     }
 
+    /// Whether this node keeps no copy, because another member has a `shared_file`.
+    pub(crate) fn is_saving_suspended(&self) -> bool {
+        self.shared.saving.is_suspended.load(Ordering::Relaxed)
+    }
+
+    pub(crate) fn suspend_saving(&self, is_suspended: bool) {
+        self.shared.saving.is_suspended.store(is_suspended, Ordering::Relaxed);
+    }
+
+    /// Why this node does not save its shared values for good, and what to do about it.
+    pub(crate) fn why_unsaved(&self) -> Option<&'static str> {
+        let settings = self.settings();
+        Some(match settings.state_disk {
+            _ if self.is_saving_suspended() => {
+                "another member has a shared_file; set shared_file on this node too"
+            }
+            _ if settings.saves_for_good() => return None,
+            StateDisk::Temporary => {
+                "its state directory is in a tmpfs or in a container's own layer; mount a volume, \
+                 and set state_dir to it"
+            }
+            StateDisk::Missing => {
+                "it has no writable home directory; set state_dir to a writable directory or volume"
+            }
+            _ if settings.observer => "it is an observer; save them on a member",
+            _ => "it has a random port, or state_dir is off; set state_dir or shared_file",
+        })
+    }
+
+    /// The result of a wait for the save with this number. `None` until there is one.
+    pub(crate) fn saved_for_good(&self, number: u64) -> Option<Result<()>> {
+        let Some(why) = self.why_unsaved() else { return self.save_result(number) };
+        let text = format!("this node does not save shared values for good: {why}");
+        Some(Err(Error::new(Status::BadSetting, text)))
+    }
+
     /// The result of the save with this number, or of a later one. `None` until there is one.
-    pub(crate) fn save_result(&self, number: u64) -> Option<Result<()>> {
-        if !self.settings().saves_shared() {
-            let text = "this node does not save shared values; set shared_file on a member";
-            return Some(Err(Error::new(Status::BadSetting, text)));
-        }
+    fn save_result(&self, number: u64) -> Option<Result<()>> {
         let progress = self.shared.saving.progress.lock();
         let failure = progress.failure.as_ref().filter(|(last, _)| number <= *last);
         (number <= progress.saved).then_some(Ok(())).or(failure.map(|(_, why)| Err(why.clone())))
@@ -154,17 +215,35 @@ impl Store {
         true
     }
 
-    /// Begins a save, and returns what to save. Saves must not overlap.
-    pub(crate) fn begin_save(&self, now: Time, wall_us: u64) -> Vec<Record> {
-        let versions = {
+    /// Begins a save, and returns the changed versions. It returns all versions if `is_complete`,
+    /// or if a changed key has no version any more. Saves must not overlap.
+    pub(crate) fn begin_save(&self, now: Time, wall_us: u64, is_complete: bool) -> Unsaved {
+        let (versions, is_complete) = {
             let index = self.shared.index.read();
             let mut progress = self.shared.saving.progress.lock();
             self.shared.saving.is_dirty.store(false, Ordering::SeqCst);
             progress.begun += 1;
             drop(progress);
-            snapshot::versions(&index)
+            let keys = self.shared.saving.changed.lock().replace(BTreeSet::new());
+            let version = |key: &str| index.get(key).filter(|one| !is_placeholder(one)).cloned();
+            let keys = keys.filter(|_| !is_complete);
+            match keys.and_then(|keys| keys.iter().map(|key| version(key)).collect()) {
+                Some(changed) => (changed, false),
+                None => (snapshot::versions(&index), true),
+            }
         };
-        versions.iter().map(|version| snapshot::record(version, now, wall_us)).collect()
+        let records = versions.iter().map(|one| snapshot::record(one, now, wall_us)).collect();
+        Unsaved { records, is_complete }
+    }
+
+    /// Begins a save that writes nothing. The next save still gets the changed keys.
+    pub(crate) fn skip_save(&self) {
+        let index = self.shared.index.read();
+        let mut progress = self.shared.saving.progress.lock();
+        progress.begun += 1;
+        // Versions that have arrived since the saver's look need another save.
+        let is_done = index.size().0 == 0 || self.awaits_recovery();
+        self.shared.saving.is_dirty.store(!is_done, Ordering::SeqCst);
     }
 
     /// Ends the save that has begun last.
@@ -208,7 +287,8 @@ impl Store {
         if !has_peer && !self.shared.saving.has_warned.swap(true, Ordering::Relaxed) {
             let text = format!(
                 "this node is the last member that holds the shared values (keys: {count}), and \
-                 they are lost when it stops; set shared_file to keep them"
+                 they are lost when it stops: {}",
+                self.why_unsaved().unwrap_or_default()
             );
             self.warn_shared("shared_file", Status::BadSetting, &text);
             if self.is_frozen() || !self.hub.has_warning_readers() {

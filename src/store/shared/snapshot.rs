@@ -10,7 +10,9 @@ use crate::model::{Life, LifeId, LifeRef, MemberId};
 use crate::store::Store;
 use crate::store::entries::entry::Entry;
 use crate::store::shared::draft::Draft;
-use crate::store::shared::index::{Index, OVERHEAD, Rank, is_placeholder, yields_to};
+use crate::store::shared::index::{
+    DEFAULT_STAMP, Index, OVERHEAD, Rank, is_placeholder, yields_to,
+};
 use crate::store::shared::tombstones;
 use crate::time::Time;
 use crate::wire::shared_file::{Limits, Record, rank_if_expired};
@@ -59,6 +61,20 @@ pub(super) fn record(version: &Entry, now: Time, wall_us: u64) -> Record {
     }
 }
 
+/// Ranks a default below the defaults of running code, by replacing its writer's nonce, which is a
+/// random 64-bit number, with the writer's start time. Of two such records, the later one wins.
+pub(crate) fn demote_default(record: &mut Record) {
+    if record.stamp == DEFAULT_STAMP {
+        record.writer_nonce = record.writer_generation;
+    }
+}
+
+/// Whether this is a default that some member has loaded from its state directory.
+pub(super) fn is_loaded_default(version: &Entry) -> bool {
+    let writer = &version.head().life;
+    version.seq() == DEFAULT_STAMP && writer.nonce.0 == writer.generation
+}
+
 /// The versions that a node had at its last save, or has loaded.
 ///
 /// A node can forget a key between two saves: it deletes the key, and the tombstone has to make
@@ -69,6 +85,13 @@ pub(crate) struct Baseline(BTreeMap<Box<str>, Rank>);
 impl Baseline {
     pub(crate) fn of(records: &[Record]) -> Baseline {
         Baseline(records.iter().map(|record| (record.key.as_str().into(), record.rank())).collect())
+    }
+
+    /// Adds a version, unless a later one is known.
+    pub(crate) fn add(&mut self, record: &Record) {
+        if !self.covers(record) {
+            self.0.insert(record.key.as_str().into(), record.rank());
+        }
     }
 
     /// Whether the node has had this version of the key, or a later one.
@@ -104,7 +127,8 @@ pub(crate) fn merge(
     let count = saved.len();
     saved.retain(|record| match held.binary_search_by(|one| one.key.cmp(&record.key)) {
         // A value that had expired when it was loaded outranks its tombstone, but must go.
-        Ok(at) => record.deleted || held[at].rank() != rank_if_expired(record.rank()),
+        Ok(at) if !record.deleted && held[at].rank() == rank_if_expired(record.rank()) => false,
+        Ok(at) => held[at].rank() >= record.rank() || !baseline.covers(record),
         Err(_) => !baseline.covers(record),
     });
     let mut all: Vec<(Record, bool)> = saved.into_iter().map(|record| (record, false)).collect();
@@ -134,6 +158,16 @@ impl Store {
     pub fn snapshot_shared(&self, now: Time, wall_us: u64) -> Vec<Record> {
         let versions = versions(&self.shared.index.read());
         versions.iter().map(|version| record(version, now, wall_us)).collect()
+    }
+
+    /// The winning version of one key, which may be a tombstone.
+    pub(crate) fn shared_record(&self, now: Time, wall_us: u64, key: &str) -> Option<Record> {
+        self.shared_version(key).map(|version| record(&version, now, wall_us))
+    }
+
+    /// Whether a record would replace this node's version of its key.
+    pub(crate) fn lacks_shared(&self, record: &Record) -> bool {
+        yields_to(self.shared.index.read().get(&record.key), record.rank())
     }
 
     /// Loads the versions of a snapshot with their own timestamps. Hosts see them once the node is
@@ -176,7 +210,5 @@ impl Store {
                 self.note_shared(&record.key);
             }
         }
-        // The first save creates a missing file, and updates the cluster name in an old one.
-        self.note_unsaved();
     }
 }

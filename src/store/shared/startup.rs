@@ -10,6 +10,7 @@ use crate::lock::Mutex;
 use crate::store::entries::entry::Entry;
 use crate::store::shared::draft::Draft;
 use crate::store::shared::index::{DEFAULT_STAMP, Index};
+use crate::store::shared::snapshot::is_loaded_default;
 use crate::store::{SetRequest, Store};
 use crate::time::Time;
 
@@ -41,6 +42,11 @@ impl Store {
     /// Whether this node has loaded at least one value or tombstone from its file.
     pub fn has_restored_shared(&self) -> bool {
         self.shared.startup.has_restored.load(Ordering::Relaxed)
+    }
+
+    /// Whether this node has never been synced.
+    pub(crate) fn is_starting(&self) -> bool {
+        self.shared.startup.defaults.lock().is_some()
     }
 
     /// The timestamp of the latest write or deletion that this node knows; 0 if there is none.
@@ -94,7 +100,7 @@ impl Store {
 
     fn put_default(&self, index: &mut Index, version: &Entry) -> Result<Option<u64>> {
         // Also if that version is a default: replacing it would make the value flap in a rollout.
-        if index.get(version.key()).is_some() {
+        if index.get(version.key()).is_some_and(|winner| !is_loaded_default(winner)) {
             return Ok(None);
         }
         self.put_own(index, version).map(Some)

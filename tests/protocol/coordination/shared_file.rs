@@ -1,12 +1,15 @@
 //! Shared values across full restarts, defaults, tombstone budgets and refused versions.
 
+use std::sync::Arc;
 use std::time::Duration;
 
+use cluster_gossip::config::settings::Settings;
 use cluster_gossip::store::SetRequest;
 use cluster_gossip::store::events::hub::{Filter, Subject};
 use cluster_gossip::store::events::queue::Queue;
+use cluster_gossip::time::Time;
 use gossip_sim::checks::shared::{carriers, read, write};
-use gossip_sim::run::{MS, SECOND, at_rest, seeds};
+use gossip_sim::run::{MS, SECOND, at_rest, cluster, seeds};
 use gossip_sim::world::{Disk, Latency, Network, Start, World};
 
 fn share(world: &mut World, node: usize, key: &str, value: &str) {
@@ -394,4 +397,91 @@ fn value_that_expired_in_a_file_still_replaces_earlier_writes() {
         world.run(5 * SECOND);
     }
     assert_all_read("after both files", &world, "long=1");
+}
+
+/// Members 0 and 1 delete a key and forget that, while member 2 is stopped. Returns its disk, and
+/// when it stopped.
+fn outdate_a_state_directory(world: &mut World) -> (Disk, Time) {
+    cluster(world, 3);
+    world.run(2 * SECOND);
+    ["deleted", "kept", "reset"].iter().for_each(|key| share(world, 0, key, "v"));
+    world.run(SECOND);
+    let stopped = (world.disk(2), world.now);
+    world.kill(2);
+    ["deleted", "reset"].iter().for_each(|key| _ = write(world, 0, key, None).unwrap());
+    world.run(200 * SECOND);
+    share_default(world, 0, "reset", "default").unwrap();
+    world.run(SECOND);
+    stopped
+}
+
+#[test]
+fn outdated_state_directory_adds_no_key_to_a_running_cluster() {
+    for seed in seeds(4) {
+        let mut world = forgetful_world(seed);
+        let (disk, last_use) = outdate_a_state_directory(&mut world);
+        let seeds = vec![world.nodes[0].address.to_string()];
+        let start = Start { id: "back".into(), seeds, ..Start::default() };
+        let back = world.spawn_from_state_dir(start, disk, last_use);
+        assert!(world.run_until(30 * SECOND, MS, |world| world.nodes[back].store.is_synced()));
+        assert_eq!(table(&world, back), "kept=v reset=default", "seed {seed}");
+        world.run(100 * SECOND);
+        assert_all_read(&format!("seed {seed}"), &world, "kept=v reset=default");
+    }
+}
+
+#[test]
+fn outdated_state_directory_adds_no_key_to_a_cluster_that_it_meets_later() {
+    for seed in seeds(4) {
+        let mut world = forgetful_world(seed);
+        let (mut disk, last_use) = outdate_a_state_directory(&mut world);
+        disk.retain(|record| record.key != "reset");
+        let start = Start { id: "alone".into(), ..Start::default() };
+        let alone = world.spawn_from_state_dir(start, disk, last_use);
+        world.run(5 * SECOND);
+        assert_eq!(table(&world, alone), "deleted=v kept=v");
+        let seeds = vec![world.nodes[0].address.to_string()];
+        let settings =
+            Arc::new(Settings { seeds, ..(*world.nodes[alone].store.settings()).clone() });
+        world.call(alone, |engine, now| engine.reconfigure(now, settings));
+        world.run(100 * SECOND);
+        assert_all_read(&format!("seed {seed}"), &world, "kept=v reset=default");
+    }
+}
+
+#[test]
+fn outdated_state_directories_keep_their_keys_after_a_long_full_stop() {
+    for seed in seeds(4) {
+        let mut world = forgetful_world(seed);
+        let disks = ["a", "b"].map(|key| {
+            let node = start(&mut world, Disk::new());
+            world.run(SECOND);
+            share(&mut world, node, key, "v");
+            let disk = world.disk(node);
+            world.kill(node);
+            disk
+        });
+        let last_use = world.now;
+        world.run(200 * SECOND);
+        for disk in disks {
+            let seeds =
+                world.members().iter().map(|n| world.nodes[*n].address.to_string()).collect();
+            let start = Start { id: format!("n{}", world.nodes.len()), seeds, ..Start::default() };
+            world.spawn_from_state_dir(start, disk, last_use);
+            world.run(5 * SECOND);
+        }
+        world.run(100 * SECOND);
+        assert_all_read(&format!("seed {seed}"), &world, "a=v b=v");
+    }
+}
+
+#[test]
+fn every_write_of_a_burst_survives_the_kill_of_its_writer() {
+    for seed in seeds(8) {
+        let mut world = at_rest(seed, Network::default(), 3);
+        (0..50).for_each(|number| share(&mut world, 0, &format!("k{number}"), "v"));
+        world.kill(0);
+        world.run(30 * SECOND);
+        assert_eq!([1, 2].map(|node| read(&world, node).len()), [50, 50], "seed {seed}");
+    }
 }

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use cluster_gossip::config::settings::Settings;
 use cluster_gossip::engine::{Engine, Identity, Metric, Nearby, Remembered};
-use cluster_gossip::model::{Cause, Family, LeaderOptions, LifeId, MemberId, NodeState};
+use cluster_gossip::model::{Cause, Family, LeaderOptions, LifeId, MemberId, NodeState, StateDisk};
 use cluster_gossip::store::consensus::{Check, KeyPart, Part, Voters};
 use cluster_gossip::store::events::hub::Filter;
 use cluster_gossip::store::events::queue::Queue;
@@ -272,7 +272,7 @@ impl World {
         nearby: &Nearby,
         change: impl FnOnce(&mut Settings),
     ) -> usize {
-        self.spawn_with(start, (nearby, Vec::new()), change)
+        self.spawn_with(start, (nearby, Vec::new(), None), change)
     }
 
     /// What the `shared_file` of a node would hold if it saved now.
@@ -288,16 +288,23 @@ impl World {
         disk: Disk,
         change: impl FnOnce(&mut Settings),
     ) -> usize {
-        self.spawn_with(start, (&Nearby::default(), disk), |settings| {
+        self.spawn_with(start, (&Nearby::default(), disk, None), |settings| {
             settings.shared_file = "shared".into();
             change(settings);
+        })
+    }
+
+    /// Like [`World::spawn`], for a process whose state directory has held `disk` since `last_use`.
+    pub fn spawn_from_state_dir(&mut self, start: Start, disk: Disk, last_use: Time) -> usize {
+        self.spawn_with(start, (&Nearby::default(), disk, Some(last_use)), |settings| {
+            settings.state_disk = StateDisk::Lasting;
         })
     }
 
     fn spawn_with(
         &mut self,
         start: Start,
-        (nearby, disk): (&Nearby, Disk),
+        (nearby, disk, last_use): (&Nearby, Disk, Option<Time>),
         change: impl FnOnce(&mut Settings),
     ) -> usize {
         let number = self.nodes.len();
@@ -331,6 +338,7 @@ impl World {
             self.contacts.clone(),
         ));
         let wall_us = (WALL_START_MS - start.back_ms) * 1000;
+        last_use.into_iter().for_each(|used| store.note_last_use(self.now, used));
         store.restore_shared(self.now, wall_us + self.now.since(START).as_micros() as u64, disk);
         let mut engine =
             Engine::with_hints(settings.clone(), identity, store.clone(), self.now, nearby);

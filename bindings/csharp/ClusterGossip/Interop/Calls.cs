@@ -1095,8 +1095,7 @@ namespace ClusterGossip.Interop
         }
 
         /// <summary>
-        /// Waits until the shared values that this node holds now are in its shared_file, and on
-        /// disk.
+        /// Waits until the shared values that this node holds now would survive a power failure.
         /// </summary>
         internal static void gossip_wait_saved(Node node, int timeoutMs)
         {

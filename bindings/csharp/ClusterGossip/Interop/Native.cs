@@ -73,8 +73,8 @@ namespace ClusterGossip.Interop
         internal const int WaitTermEnd = 6;
 
         /// <summary>
-        /// Value of `wait`: the shared values that the node held when the watch began are in its
-        /// shared_file, as in gossip_wait_saved.
+        /// Value of `wait`: the shared values that the node held when the watch began are on disk,
+        /// as in gossip_wait_saved.
         /// </summary>
         internal const int WaitSaved = 8;
 
@@ -1463,8 +1463,7 @@ namespace ClusterGossip.Interop
             ulong node, byte* key, UIntPtr keyLen, ulong* seq, byte* errbuf, UIntPtr errbufLen);
 
         /// <summary>
-        /// Waits until the shared values that this node holds now are in its shared_file, and on
-        /// disk.
+        /// Waits until the shared values that this node holds now would survive a power failure.
         /// </summary>
         [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
         internal static extern int gossip_wait_saved(

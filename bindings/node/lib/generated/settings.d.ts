@@ -297,8 +297,8 @@ export interface Settings extends LiveSettings {
      */
     rosterRule?: string | undefined;
     /**
-     * File in which this node saves the shared values, so that they survive a restart of all members.
-     * Default: none. Allowed: path of a file.
+     * File in which this node saves the shared values, instead of state_dir. Default: none. Allowed:
+     * path of a file.
      */
     sharedFile?: string | undefined;
     /**
@@ -332,6 +332,11 @@ export interface Settings extends LiveSettings {
      * Default: none. Allowed: path of a file.
      */
     secretFile?: string | undefined;
+    /**
+     * Directory in which this node saves the shared values, unencrypted, so that they survive a
+     * restart of all members. Default: none. Allowed: off, or path of a directory.
+     */
+    stateDir?: string | undefined;
 }
 /** Describes all settings of the loaded library. */
 export declare const settings: () => {

@@ -1973,7 +1973,7 @@ def gossip_unshare(node: Id, key: str | bytes) -> int:
     return seq.value
 
 
-# Waits until the shared values that this node holds now are in its shared_file, and on disk.
+# Waits until the shared values that this node holds now would survive a power failure.
 def gossip_wait_saved(node: Id, timeout_ms: int) -> None:
     library = load()
     if type(timeout_ms) is not int or not 0 <= timeout_ms < 1 << 30:

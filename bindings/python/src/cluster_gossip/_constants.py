@@ -103,8 +103,8 @@ WAIT_ROSTER = 5
 #: Value of `wait`: the node no longer leads in the term `number`; see gossip_leads. An error of the
 #: wait ends the term too.
 WAIT_TERM_END = 6
-#: Value of `wait`: the shared values that the node held when the watch began are in its
-#: shared_file, as in gossip_wait_saved.
+#: Value of `wait`: the shared values that the node held when the watch began are on disk, as in
+#: gossip_wait_saved.
 WAIT_SAVED = 8
 #: Value of `wait`: all present members have seen the weight, tags and name that the node had when
 #: the watch began. To drain a node, set its weight to 0 and wait for this.

@@ -711,7 +711,7 @@ FUNCTIONS: Dict[str, Tuple[Any, Tuple[Any, ...]]] = {
         c_int32,
         (c_uint64, c_char_p, c_size_t, POINTER(c_uint64), c_void_p, c_size_t),
     ),
-    # Waits until the shared values that this node holds now are in its shared_file, and on disk.
+    # Waits until the shared values that this node holds now would survive a power failure.
     "gossip_wait_saved": (c_int32, (c_uint64, c_int32, c_void_p, c_size_t)),
     # Reports that you ignore a shared value, because it has the wrong type or cannot be parsed.
     "gossip_shared_reject": (c_int32, (c_uint64, c_char_p, c_size_t, c_uint64, c_char_p, c_size_t)),

@@ -188,8 +188,8 @@ class Settings(TypedDict, total=False):
     #: Maximum total size of all shared values, counting keys, values, type URLs and 64 bytes per
     #: value. Default: 16MiB. Allowed: 1KiB..1GiB.
     max_shared_size: Optional[Union[int, str]]
-    #: File in which this node saves the shared values, so that they survive a restart of all
-    #: members. Default: none. Allowed: path of a file.
+    #: File in which this node saves the shared values, instead of state_dir. Default: none.
+    #: Allowed: path of a file.
     shared_file: Optional[str]
     #: Addresses of members to which this node sends nothing, to simulate a network partition in
     #: tests. Default: none. Allowed: IP addresses with ports.
@@ -225,6 +225,9 @@ class Settings(TypedDict, total=False):
     #: File that holds the secret, such as a Docker or Kubernetes secret, as an alternative to
     #: secret. Default: none. Allowed: path of a file.
     secret_file: Optional[str]
+    #: Directory in which this node saves the shared values, unencrypted, so that they survive a
+    #: restart of all members. Default: none. Allowed: off, or path of a directory.
+    state_dir: Optional[str]
 
 
 class LiveSettings(TypedDict, total=False):

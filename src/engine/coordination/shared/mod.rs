@@ -133,7 +133,9 @@ impl Carrier {
         // Only newcomers need it, and each change is a message to all.
         let has_orphans = (is_banned || self.is_reviewing || self.agenda.has_orphans())
             && heirs::has_newcomer(cx);
-        let mark = Mark { doubts: self.doubt.is_some(), has_orphans, history };
+        let saves = cx.settings.saves_for_good();
+        let has_file = cx.settings.has_shared_file() && cx.settings.bind_ports().is_some();
+        let mark = Mark { doubts: self.doubt.is_some(), has_orphans, saves, has_file, history };
         // Fails only if this node has left or failed, and then it inherits nothing.
         let published = former.zip(self.published_history);
         if published.map(|(former, history)| Mark { history, ..former }) != Some(mark) {
@@ -212,8 +214,8 @@ impl Carrier {
 
     /// Stops carrying old values before they reach the other side, which may have deleted them.
     fn begin_doubt(&mut self, cx: &mut Context, absence: Absence) {
-        // A node with a file never doubts: its values may be the only copies.
-        if cx.store.shared_size().0 > 0 && !cx.settings.saves_shared() {
+        // A node with a `shared_file` never doubts: its values may be the only copies.
+        if cx.store.shared_size().0 > 0 && !cx.settings.has_shared_file() {
             self.doubt = Some(Doubt::new(cx, absence));
             self.review_all(cx);
             self.look(cx, &mut Look { awaited: None, heirs: None, is_last: false }, usize::MAX);

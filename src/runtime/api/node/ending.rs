@@ -105,7 +105,7 @@ impl Node {
     /// Starts to leave, and waits only until a member that stays holds this node's shared values,
     /// journals and bans. Returns at once if there are none. For destructors and exit handlers.
     /// A lease under which work may still be running is not released, but runs out.
-    /// Unsaved shared values are written to the `shared_file` before it returns.
+    /// Unsaved shared values are saved before it returns.
     ///
     /// # Errors
     /// `Timeout`: they were not handed off within `leave_timeout`, or the last member could not

@@ -17,6 +17,9 @@ impl Node {
     /// Writes a value that belongs to the cluster: any member may replace it, the last writer wins,
     /// and it stays when its writer is gone. Returns a sequence number for [`Node::wait_held`].
     ///
+    /// When the call returns, the write is in this node's log and on its way to a peer, so it
+    /// survives the death of this process. The call waits for neither `fsync` nor the network.
+    ///
     /// `key` has 1 to 246 bytes. Shared keys are another space than those of [`Node::set`].
     ///
     /// ```
@@ -63,7 +66,9 @@ impl Node {
             ttl: options.effective_ttl(),
             if_changed: options.if_changed,
         };
-        self.store()?.share(clock::now(), clock::wall_us(), key, request)
+        let seq = self.store()?.share(clock::now(), clock::wall_us(), key, request)?;
+        self.shared().secure_write(key, seq);
+        Ok(seq)
     }
 
     /// Writes a default: a shared value that loses to every real write or deletion of the key,
@@ -106,14 +111,14 @@ impl Node {
         self.store()?.share_default(clock::now(), key, request)
     }
 
-    /// Waits until the shared values that this node holds now are in its
-    /// [`shared_file`](crate::Config::shared_file), and on disk. Without this call, the node saves
-    /// shortly after each change, and when it leaves or closes. A file that was deleted or
-    /// damaged is written again.
+    /// Waits until the shared values that this node holds now would survive a power failure.
+    /// Without this call, the node syncs its files shortly after each change, and when it leaves or
+    /// closes. A file that was deleted or damaged is written again.
     ///
     /// # Errors
     /// `Timeout`. `NoResources`: the save has failed, as on a full disk; the node retries.
-    /// `BadSetting`: the node has no file, or another file has taken its place. `Closed`.
+    /// `BadSetting`: the node has no lasting disk, or another file has taken its file's place.
+    /// `Closed`.
     pub fn wait_saved(&self, timeout: Option<Duration>) -> Result<()> {
         self.check_shared_file()?;
         self.wait_explained(Goal::Saved, timeout)
@@ -143,7 +148,9 @@ impl Node {
     /// # Errors
     /// `NotFound`, and those of [`Node::share`].
     pub fn unshare(&self, key: &str) -> Result<u64> {
-        self.store()?.unshare(clock::now(), clock::wall_us(), key)
+        let seq = self.store()?.unshare(clock::now(), clock::wall_us(), key)?;
+        self.shared().secure_write(key, seq);
+        Ok(seq)
     }
 
     /// The shared value under `key`. The entry's member is the writer, and its sequence number the

@@ -1,9 +1,8 @@
-//! The files behind `shared_file`: the data, its lock, its temporary copy and corrupt originals.
+//! The files of the shared values: the data file, its lock, its temporary copy, pending files and
+//! damaged originals.
 //!
-//! The data file is only ever replaced by a rename, so readers need no lock.
-//!
-//! A stopping node cannot wait for a lock whose holder may be paused. It leaves its values in a
-//! *pending file*, `PATH.pending.ID`, which counts as part of the data until a save merges it.
+//! The data file is only ever replaced by a rename, so readers need no lock. A *pending file*,
+//! `PATH.pending.*`, counts as part of the data until a compaction merges it.
 
 #![allow(clippy::disallowed_methods, reason = "polls for a lock that another process holds")]
 
@@ -19,14 +18,16 @@ use crate::runtime::host::files::{is_writable, rename_file, sync_file};
 use crate::runtime::task::state_file::disk::{behind_links, copy_owner, read, sync_directory};
 use crate::wire::shared_file::{self, Content, Unreadable};
 
-/// Maximum wait for the lock. Its holder may be a stopped process.
-pub(super) const LOCK_WAIT: Duration = Duration::from_secs(5);
-
-/// Maximum wait of a stopping node: about the duration of another worker's save.
-const STOPPING_LOCK_WAIT: Duration = Duration::from_millis(100);
+/// Maximum wait for the lock: about the duration of another worker's save. Its holder may be a
+/// stopped process, and a save can append without the lock.
+const LOCK_WAIT: Duration = Duration::from_millis(100);
 
 /// What the name of a pending file adds to the path, before its ID.
 const PENDING: &str = ".pending.";
+
+/// The extension of a log to which its node still appends, and of one that a compaction has taken.
+const LOG: &str = "log";
+const SEALED: &str = "sealed";
 
 /// Interval between attempts to take the lock.
 const LOCK_POLL: Duration = Duration::from_millis(2);
@@ -42,21 +43,35 @@ pub(super) struct Disk {
     directory_access: Mutex<Option<Metadata>>,
 }
 
-/// See [`Disk::revision`].
+/// A pending file.
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Pending {
+    pub path: PathBuf,
+    pub kind: Kind,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Kind {
+    /// A log that may grow.
+    Log,
+    /// A log that a compaction has renamed, so that its node starts another.
+    Sealed,
+    /// A file in the format of the data file.
+    Snapshot,
+}
+
+/// What tells two states of a file apart without reading it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[allow(clippy::disallowed_types, reason = "it is only compared with the file's other times")]
 pub(super) struct Revision {
-    size: u64,
+    pub size: u64,
     modified: Option<std::time::SystemTime>,
     identity: Option<[u64; 2]>,
 }
 
 impl Disk {
-    pub(super) fn new(given: &str) -> Disk {
-        Disk::at(behind_links(&std::path::absolute(given).unwrap_or_else(|_| given.into())))
-    }
-
-    fn at(path: PathBuf) -> Disk {
+    pub(super) fn new(given: &Path) -> Disk {
+        let path = behind_links(&std::path::absolute(given).unwrap_or_else(|_| given.into()));
         Disk { path, file_access: Mutex::default(), directory_access: Mutex::default() }
     }
 
@@ -66,41 +81,52 @@ impl Disk {
         name.into()
     }
 
-    /// Reads the file; `None` if it does not exist.
-    pub(super) fn read(&self) -> io::Result<Option<Result<Content, Unreadable>>> {
-        let Some(header) = read(&self.path, shared_file::HEADER_SIZE)? else { return Ok(None) };
-        if let Err(why) = shared_file::check_header(&header) {
-            return Ok(Some(Err(why)));
-        }
-        Ok(read(&self.path, usize::MAX)?.map(|bytes| shared_file::decode(&bytes)))
-    }
-
     /// The pending files, in a stable order.
-    pub(super) fn pending(&self) -> Vec<Disk> {
+    pub(super) fn pending(&self) -> io::Result<Vec<Pending>> {
         let prefix = self.sibling(PENDING);
         let prefix = prefix.file_name().unwrap_or_default().as_encoded_bytes();
-        let is_pending = |path: &PathBuf| {
-            let id = path.file_name().and_then(|name| name.as_encoded_bytes().strip_prefix(prefix));
-            id.is_some_and(|id| id.iter().all(u8::is_ascii_hexdigit))
+        let kind_of = |path: &Path| {
+            let name = path.file_name()?.as_encoded_bytes().strip_prefix(prefix)?;
+            let digits = name.iter().take_while(|byte| byte.is_ascii_hexdigit()).count();
+            match str::from_utf8(&name[digits..]).ok()?.split_once('.') {
+                Some(("", LOG)) => Some(Kind::Log),
+                Some(("", SEALED)) => Some(Kind::Sealed),
+                _ => (digits == name.len()).then_some(Kind::Snapshot),
+            }
         };
-        // Saves report an unreadable directory when they sync it.
-        let entries = self.path.parent().into_iter().flat_map(fs::read_dir).flatten().flatten();
-        let mut paths: Vec<PathBuf> =
-            entries.map(|entry| entry.path()).filter(is_pending).collect();
-        paths.sort_unstable();
-        paths.into_iter().map(Disk::at).collect()
+        let mut files = Vec::new();
+        let entries = match self.path.parent().map(fs::read_dir).transpose() {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => None,
+            entries => entries?,
+        };
+        for entry in entries.into_iter().flatten() {
+            let path = entry?.path();
+            files.extend(kind_of(&path).map(|kind| Pending { path, kind }));
+        }
+        files.sort_unstable();
+        Ok(files)
     }
 
-    /// Writes a pending file atomically and durably. It is never replaced, because the lock's
-    /// holder could then delete values that it has not merged.
-    pub(super) fn add_pending(&self, unique: u64, content: &Content) -> io::Result<()> {
-        let name = format!("{PENDING}{unique:016x}{:x}", clock::now().as_micros());
-        self.write(&self.sibling(&format!("{name}.tmp")), &self.sibling(&name), content, || Ok(()))
+    /// Creates a log. No other process may use `unique` at the same time.
+    pub(super) fn create_log(&self, unique: u64, number: u64) -> io::Result<(PathBuf, File)> {
+        let path = self.sibling(&format!("{PENDING}{unique:016x}{number:x}.{LOG}"));
+        let file = private_file().create_new(true).open(&path)?;
+        self.copy_access(&file);
+        Ok((path, file))
     }
 
-    /// Deletes a pending file that is merged. If that fails, the next save merges it again.
-    pub(super) fn remove(self, _lock: &FileLock) {
-        let _ = fs::remove_file(self.path);
+    /// Renames all logs, so that everything in them can be read before they are deleted.
+    pub(super) fn seal_logs(&self, _lock: &FileLock) -> io::Result<()> {
+        let mut logs = self.pending()?.into_iter().filter(|file| file.kind == Kind::Log);
+        logs.try_for_each(|log| fs::rename(&log.path, log.path.with_extension(SEALED)))
+    }
+
+    /// Deletes the data file and the pending files.
+    pub(super) fn remove_all(&self, _lock: &FileLock) -> io::Result<()> {
+        let pending = self.pending()?.into_iter().map(|file| file.path);
+        // The data file goes first, or a crash could leave it without its later deletions.
+        let existing = Some(self.path.clone()).filter(|path| path.exists());
+        existing.into_iter().chain(pending).try_for_each(fs::remove_file)
     }
 
     /// Checks that saves are permitted, without waiting for the lock. No other process may use
@@ -131,12 +157,7 @@ impl Disk {
         Ok(lock.inspect(|lock| self.copy_access(&lock.file)))
     }
 
-    /// What tells two states of the data apart without reading it.
-    pub(super) fn revision(&self) -> Vec<Revision> {
-        self.pending().iter().chain([self]).filter_map(Disk::data_revision).collect()
-    }
-
-    /// The same for the data file alone. `None` if it is missing.
+    /// The state of the data file. `None` if it is missing.
     pub(super) fn data_revision(&self) -> Option<Revision> {
         let data = fs::metadata(&self.path).ok()?;
         let revision = Revision {
@@ -167,20 +188,16 @@ impl Disk {
         missing.into_iter().try_for_each(sync_directory)
     }
 
-    /// Takes the lock that every change of the data file needs. `None` if it is busy, and the node
-    /// is stopping.
-    pub(super) fn lock(&self, is_stopping: impl Fn() -> bool) -> io::Result<Option<FileLock>> {
+    /// Takes the lock that every change of the data file needs. `None` if it stays busy.
+    pub(super) fn lock(&self) -> io::Result<Option<FileLock>> {
         let began = clock::now();
-        while clock::now() < began + LOCK_WAIT {
+        loop {
             let lock = self.try_lock()?;
-            if lock.is_some() || clock::now() >= began + STOPPING_LOCK_WAIT && is_stopping() {
+            if lock.is_some() || clock::now() >= began + LOCK_WAIT {
                 return Ok(lock);
             }
             std::thread::sleep(LOCK_POLL);
         }
-        let text =
-            format!("another process has held {:?} for {LOCK_WAIT:?}", self.sibling(".lock"));
-        Err(io::Error::new(io::ErrorKind::TimedOut, text))
     }
 
     /// Gives a file the owner and mode of the data file, so that one run as root does not lock the
@@ -202,17 +219,7 @@ impl Disk {
     pub(super) fn replace(&self, lock: &FileLock, content: &Content) -> io::Result<()> {
         let check_lock = || check_is_at(&lock.file, &self.sibling(".lock"));
         // One fixed name, so that killed workers leave at most one such file behind.
-        self.write(&self.sibling(".tmp"), &self.path, content, check_lock)
-    }
-
-    /// `check_lock` fails if `temporary` and `path` may belong to another worker by now.
-    fn write(
-        &self,
-        temporary: &Path,
-        path: &Path,
-        content: &Content,
-        check_lock: impl Fn() -> io::Result<()>,
-    ) -> io::Result<()> {
+        let temporary = &self.sibling(".tmp");
         let bytes = shared_file::encode(content);
         check_lock()?;
         let _ = fs::remove_file(temporary);
@@ -221,7 +228,7 @@ impl Disk {
         let written = file.write_all(&bytes).and_then(|()| sync_file(&file));
         check_lock().and_then(|()| check_is_at(&file, temporary))?;
         drop(file);
-        let result = written.and_then(|()| rename_file(temporary, path));
+        let result = written.and_then(|()| rename_file(temporary, &self.path));
         result.inspect_err(|_| _ = fs::remove_file(temporary))?;
         self.sync_directory()
     }
@@ -231,16 +238,27 @@ impl Disk {
         sync_directory(&self.path)
     }
 
-    /// Renames a corrupt file, and returns its new path. Never replaces an earlier one.
-    pub(super) fn set_aside(&self, _lock: &FileLock) -> io::Result<PathBuf> {
+    /// Copies a damaged file, and returns the path of the copy. The original stays until the data
+    /// file is replaced, because a start without it would look like a first start.
+    pub(super) fn copy_aside(&self, _lock: &FileLock, damaged: &Path) -> io::Result<PathBuf> {
         let is_taken = |path: &Path| fs::symlink_metadata(path).is_ok();
         let (mut target, mut number) = (self.sibling(".broken"), 1);
         while is_taken(&target) {
             number += 1;
             target = self.sibling(&format!(".broken.{number}"));
         }
-        fs::rename(&self.path, &target).map(|()| target)
+        fs::copy(damaged, &target).inspect_err(|_| _ = fs::remove_file(&target))?;
+        Ok(target)
     }
+}
+
+/// Reads a file in the format of the data file; `None` if it does not exist.
+pub(super) fn read_snapshot(path: &Path) -> io::Result<Option<Result<Content, Unreadable>>> {
+    let Some(header) = read(path, shared_file::HEADER_SIZE)? else { return Ok(None) };
+    if let Err(why) = shared_file::check_header(&header) {
+        return Ok(Some(Err(why)));
+    }
+    Ok(read(path, usize::MAX)?.map(|bytes| shared_file::decode(&bytes)))
 }
 
 /// The device and inode numbers. Windows has none here, but it cannot delete a held lock file.
