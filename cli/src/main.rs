@@ -91,6 +91,7 @@ fn run(Cli { options, command }: &Cli) -> Outcome {
         Command::Elections => leader::list(options, &mut out),
         Command::Bans => commands::bans::list(options, &mut out),
         Command::Settings(args) => commands::settings::run(options, &mut out, args),
+        Command::State(args) => commands::state::run(options, &mut out, args),
         Command::Keygen { from_secret } => commands::keygen::run(options, &mut out, *from_secret),
         Command::Completions { shell } => {
             out.bytes(commands::completions::script(*shell, Cli::command()).as_bytes())

@@ -24,6 +24,7 @@ pub mod serve;
 pub mod services;
 pub mod settings;
 pub mod share;
+pub mod state;
 pub mod top;
 
 use std::path::PathBuf;
@@ -47,10 +48,8 @@ const AFTER_HELP: &str = "\
 Node settings are read from --config, then from environment variables such as
 CLUSTER_GOSSIP_SEEDS or CLUSTER_GOSSIP_SECRET, then from the options above.
 Later sources override earlier ones. Only `agent` takes its identity (id, name,
-tags, zone, weight, port, advertise, state_file and shared_file) from the file
+tags, zone, weight, port, advertise and the paths of its state) from the file
 or the environment, so other commands can safely reuse a service's settings.
-
-A shared value survives a restart of all members only if they have a shared_file.
 
 A TIME takes a unit, as in 500ms, 5s or 1h30m. A bare number means seconds.
 
@@ -208,6 +207,10 @@ pub enum Command {
     Agent(Agent),
     /// List node settings and their defaults, or validate your own with --effective.
     Settings(settings::Show),
+    /// List the directories in which this user's members save shared values, or delete one.
+    ///
+    /// To start a cluster empty, stop all members, and clear its directory on every host.
+    State(state::State),
     /// Generate an encryption key, which can also serve as a secret.
     Keygen {
         /// Print the key that is derived from the `secret` setting, for key rotation.

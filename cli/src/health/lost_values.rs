@@ -58,8 +58,8 @@ impl LostValues {
             time(last_seen.elapsed())
         );
         let remedy = "Run `cluster-gossip restore`, or write the values again; the dashboard shows \
-                      them under Recent changes. Set `shared_file` to keep them across restarts. \
-                      If they are obsolete, restart the dashboard.";
+                      them under Recent changes. Give a member a volume as its `state_dir` to keep \
+                      them across restarts. If they are obsolete, restart the dashboard.";
         let finding = Finding::new("values_lost", "Shared values were lost", "", text, remedy);
         Some(finding.with_severity(Severity::Warning).with_culprit(&keys))
     }

@@ -45,6 +45,8 @@ pub fn read(access: &Access) -> Outcome<Guest> {
     if let Some(bind) = &given_bind {
         config.set("bind", &with_any_port(bind))?;
     }
+    // A command leaves nothing behind, even if it has a fixed port.
+    config.set("state_dir", "off")?;
     sources::apply_options(&mut config, access)?;
     // The default port range says where the workers are, but not where a guest should listen.
     let is_implied = !config.is_given("bind");

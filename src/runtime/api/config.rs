@@ -1,6 +1,6 @@
 //! Reads settings from a file and from the environment.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use zeroize::Zeroizing;
 
@@ -11,6 +11,7 @@ use crate::error::{Error, Result, Status, shown};
 use crate::runtime::host::name::host_name;
 use crate::runtime::host::text_file;
 use crate::runtime::task::keys_file;
+use crate::runtime::task::state_dir;
 
 /// The value of a variable of this process. Shells have `HOSTNAME` without exporting it.
 fn variable(name: &str) -> Option<String> {
@@ -45,6 +46,19 @@ impl Config {
         let mut config = Config::new();
         config.read_env()?;
         Ok(config)
+    }
+
+    /// The directory that `state_dir` stands for, and the clusters' subdirectories in it, the most
+    /// recently used first. `None` if there is no such directory. The CLI lists them.
+    ///
+    /// # Errors
+    /// Those of the operating system.
+    #[doc(hidden)]
+    pub fn state_directories(&self) -> std::io::Result<Option<(PathBuf, Vec<PathBuf>)>> {
+        let Some(root) = state_dir::root(&self.get("state_dir").unwrap_or_default()) else {
+            return Ok(None);
+        };
+        state_dir::list(&root).map(|directories| Some((root, directories)))
     }
 
     /// Lays the settings of a file over these. It has the form of [`Config::from_text`], and
