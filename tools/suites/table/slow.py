@@ -76,6 +76,7 @@ def deployments() -> list[Step]:
             f"{DOCS} tests/embedding/* tests/manual/ tests/compat/checkout.py bindings/ LICENSE-*",
         ),
         python("actors", f"{test}actors.py", "build-go", lab),
+        python("state", f"{test}state.py", "build build-rust", lab),
         python("firewalls", f"{test}firewalls.py", "build", lab),
         python(
             "keyless",
@@ -172,12 +173,12 @@ def manual() -> list[Step]:
 def compatibility() -> list[Step]:
     """The checks that need the current release from the git history."""
     test = "tests/compat/test_"
-    clusters = "coordination", "load", "lost_hosts", "node", "rollout", "upgrade"
+    clusters = "coordination", "load", "lost_hosts", "node", "rollout", "state", "upgrade"
     upgrade = python(
         "compat-upgrade",
         " ".join(f"{test}{name}.py" for name in clusters),
         "build build-rust build-release",
-        "git node",
+        "git namespaces node",
         NODE,
     )
     documented = python(
