@@ -46,6 +46,7 @@ const k = __importStar(require("./generated/constants"));
 const leader_1 = require("./leader");
 const listener_1 = require("./listener");
 const log_1 = require("./log");
+const options_1 = require("./options");
 const schedules_1 = require("./schedules");
 const services_1 = require("./services");
 const wait_1 = require("./wait");
@@ -154,6 +155,7 @@ class Node extends cluster_1.AttachedNode {
      * node does not wait for a job, loop or handler that awaits this call.
      */
     async leave(options) {
+        (0, options_1.checkOptions)("leave", options ?? {}, wait_1.WAIT_OPTIONS);
         const timeLeft = startCountdown(options?.timeout ?? Infinity);
         if ((0, services_1.registrationsOf)(this.handle).length)
             await (0, services_1.withdraw)(this.handle);

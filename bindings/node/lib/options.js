@@ -2,13 +2,10 @@
 "use strict";
 Object.defineProperty(exports, "__esModule", { value: true });
 exports.checkOptions = checkOptions;
-// Warns about misspelled options, which JavaScript would silently ignore.
+// Refuses unknown options, which JavaScript would silently ignore.
 const convert_1 = require("./convert");
-// Bounds memory and log output for a program that passes its data as options.
-const WARNINGS_MAX = 100;
 // Covers two swapped letters.
 const TYPO_DISTANCE_MAX = 2;
-const reported = new Set();
 /** The Levenshtein distance. */
 function editDistance(from, to) {
     let previous = Array.from({ length: to.length + 1 }, (_, column) => column);
@@ -30,21 +27,17 @@ function nearestName(unknown, names) {
         name.startsWith(unknown);
     return names.filter(isSimilar).sort((a, b) => distance(a) - distance(b))[0];
 }
-function warnOnce(call, unknown, names) {
+function refuse(call, unknown, names) {
     const problem = `unknown option ${JSON.stringify(unknown)} for ${call}`;
-    if (reported.has(problem) || reported.size >= WARNINGS_MAX)
-        return;
-    reported.add(problem);
     const nearest = nearestName(unknown, names);
     const suggestion = nearest ? ` Did you mean "${nearest}"?` : "";
-    const message = `${problem}.${suggestion} Valid options: ${names.join(", ")}.`;
-    process.emitWarning(message, "GossipWarning", "GOSSIP_UNKNOWN_OPTION");
+    return (0, convert_1.invalid)(`${problem}.${suggestion} Valid options: ${names.join(", ")}.`);
 }
-/** Returns `options`, after a process warning for each property that `call` does not know. */
+/** Returns `options`, or throws if it has a property that `call` does not know. */
 function checkOptions(call, options, known) {
     for (const name of Object.keys((0, convert_1.named)(options))) {
         if (!Object.hasOwn(known, name))
-            warnOnce(call, name, Object.keys(known));
+            refuse(call, name, Object.keys(known));
     }
     return options;
 }

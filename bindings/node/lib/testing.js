@@ -71,8 +71,7 @@ class Cluster {
 exports.Cluster = Cluster;
 /** Polls `condition` until it is truthy. Rejects with `TIMEOUT` after `timeout` milliseconds. */
 async function waitUntil(condition, options = {}) {
-    if ((0, convert_1.typeOf)(options) === "Object")
-        (0, options_1.checkOptions)("a test wait", options, { timeout: true });
+    (0, options_1.checkOptions)("a test wait", options, { timeout: true });
     const { timeout = 60_000 } = options;
     for (const end = performance.now() + timeout; !(await condition()); await (0, promises_1.setTimeout)(10)) {
         if (performance.now() > end)

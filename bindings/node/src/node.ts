@@ -16,9 +16,10 @@ import {
 } from "./leader";
 import { releaseAllLoops, releaseAwaitingLoops } from "./listener";
 import { stopPrinting } from "./log";
+import { checkOptions } from "./options";
 import { type Run, ScheduledJob, type ScheduleOptions } from "./schedules";
 import { Registration, registrationsOf, type ServiceOptions, withdraw } from "./services";
-import { waitFor, type WaitOptions } from "./wait";
+import { WAIT_OPTIONS, waitFor, type WaitOptions } from "./wait";
 
 /** @internal By handle. */
 export const openNodes = new Map<number, Node>();
@@ -140,6 +141,7 @@ export class Node extends AttachedNode {
    * node does not wait for a job, loop or handler that awaits this call.
    */
   async leave(options?: WaitOptions): Promise<boolean> {
+    checkOptions("leave", options ?? {}, WAIT_OPTIONS);
     const timeLeft = startCountdown(options?.timeout ?? Infinity);
     if (registrationsOf(this.handle).length) await withdraw(this.handle);
     if (!c.gossip_stop_jobs.poll(this.handle, 0)) {

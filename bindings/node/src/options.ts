@@ -1,15 +1,11 @@
-// Warns about misspelled options, which JavaScript would silently ignore.
-import { named } from "./convert";
+// Refuses unknown options, which JavaScript would silently ignore.
+import { invalid, named } from "./convert";
 
 /** The names of an options type. The compiler rejects a table that omits a name. */
 type OptionNames<T> = Record<keyof T, true>;
 
-// Bounds memory and log output for a program that passes its data as options.
-const WARNINGS_MAX = 100;
 // Covers two swapped letters.
 const TYPO_DISTANCE_MAX = 2;
-
-const reported = new Set<string>();
 
 /** The Levenshtein distance. */
 function editDistance(from: string, to: string): number {
@@ -35,24 +31,21 @@ function nearestName(unknown: string, names: string[]): string | undefined {
   return names.filter(isSimilar).sort((a, b) => distance(a) - distance(b))[0];
 }
 
-function warnOnce(call: string, unknown: string, names: string[]): void {
+function refuse(call: string, unknown: string, names: string[]): never {
   const problem = `unknown option ${JSON.stringify(unknown)} for ${call}`;
-  if (reported.has(problem) || reported.size >= WARNINGS_MAX) return;
-  reported.add(problem);
   const nearest = nearestName(unknown, names);
   const suggestion = nearest ? ` Did you mean "${nearest}"?` : "";
-  const message = `${problem}.${suggestion} Valid options: ${names.join(", ")}.`;
-  process.emitWarning(message, "GossipWarning", "GOSSIP_UNKNOWN_OPTION");
+  return invalid(`${problem}.${suggestion} Valid options: ${names.join(", ")}.`);
 }
 
-/** Returns `options`, after a process warning for each property that `call` does not know. */
+/** Returns `options`, or throws if it has a property that `call` does not know. */
 export function checkOptions<T extends object>(
   call: string,
   options: T,
   known: NoInfer<OptionNames<T>>,
 ): T {
   for (const name of Object.keys(named(options))) {
-    if (!Object.hasOwn(known, name)) warnOnce(call, name, Object.keys(known));
+    if (!Object.hasOwn(known, name)) refuse(call, name, Object.keys(known));
   }
   return options;
 }

@@ -1,6 +1,6 @@
 import { randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
-import { invalid, typeOf } from "./convert";
+import { invalid } from "./convert";
 import { GossipError, Node, type Settings } from "./index";
 import { checkOptions } from "./options";
 
@@ -73,7 +73,7 @@ export class Cluster {
 
 /** Polls `condition` until it is truthy. Rejects with `TIMEOUT` after `timeout` milliseconds. */
 export async function waitUntil(condition: () => unknown, options: { timeout?: number } = {}) {
-  if (typeOf(options) === "Object") checkOptions("a test wait", options, { timeout: true });
+  checkOptions("a test wait", options, { timeout: true });
   const { timeout = 60_000 } = options;
   for (const end = performance.now() + timeout; !(await condition()); await sleep(10)) {
     if (performance.now() > end) throw new GossipError("TIMEOUT", `unmet: ${String(condition)}`);

@@ -4,30 +4,23 @@ import { Node } from "cluster-gossip";
 import { waitUntil } from "cluster-gossip/testing";
 import { start } from "./support.mjs";
 
-function collectWarnings(t) {
-  const warnings = [];
-  t.mock.method(process, "emitWarning", (message) => warnings.push(message));
-  return warnings;
-}
-
-test("a misspelled option warns once with the nearest name, and the call proceeds", async (t) => {
+test("an unknown option is an error with the nearest name, and nothing happens", async (t) => {
   const [node] = (await start(t)).nodes;
-  const warnings = collectWarnings(t);
-  const messages = node.listen("t");
-  assert.equal(node.send("t", 1, { anyOne: true }), 1);
-  node.send("t", 2, { anyOne: true });
-  node.set("k", 1, { tll: 5, if_changed: true, color: "red" });
-  await node.waitSynced({ timeoutMs: 1 });
-  messages.close();
-
-  assert.match(warnings[0], /^unknown option "anyOne" for send\..* Valid options: to, key, any/);
-  const suggestions = warnings.map((text) => /Did you mean "(\w+)"/.exec(text)?.[1]);
-  assert.deepEqual(suggestions, ["any", "ttl", "ifChanged", undefined, "timeout"]);
+  const refused = (message) => ({ code: "INVALID_ARGUMENT", message });
+  const listsAll = /^unknown option "EX" for share\. Valid options: ttl, ifChanged, default\.$/;
+  assert.throws(() => node.share("k", 1, { EX: 5 }), refused(listsAll));
+  assert.equal(node.getShared("k"), undefined);
+  const schedule = () => node.schedule("report", "0 3 * * *", () => {}, { timeZone: "Asia/Tokyo" });
+  assert.throws(schedule, refused(/Did you mean "timezone"/));
+  assert.throws(() => node.set("k", 1, { tll: 5 }), refused(/"ttl"/));
+  assert.throws(() => node.set("k", 1, { if_changed: true }), refused(/"ifChanged"/));
+  await assert.rejects(node.leave({ timeoutMs: 1 }), refused(/"timeout"/));
+  await assert.rejects(waitUntil(Boolean, 1), refused(/expected an object/));
+  assert.ok(node.set("k", 1), "the node has not left");
 });
 
-test("each call warns about an unknown option, and about nothing else", async (t) => {
+test("each call refuses an unknown option, and accepts its own", async (t) => {
   const [node] = (await start(t)).nodes;
-  const warnings = collectWarnings(t);
   const consensus = node.consensus("k");
   t.after(() => consensus.close());
   const timeout = 60_000;
@@ -62,7 +55,8 @@ test("each call warns about an unknown option, and about nothing else", async (t
     waitUntil: (more) => waitUntil(() => true, { timeout, ...more }),
     leave: (more) => node.leave({ timeout, ...more }),
   };
-  for (const [name, call] of Object.entries(calls)) await call({ [`bad_${name}`]: true });
-  const reported = warnings.map((text) => /unknown option "bad_(\w+)"/.exec(text)?.[1]);
-  assert.deepEqual(reported, Object.keys(calls));
+  for (const [name, call] of Object.entries(calls)) {
+    await assert.rejects(async () => call({ bad: true }), /unknown option "bad"/, name);
+    await call({});
+  }
 });

@@ -80,14 +80,11 @@ test("an emitter flushes, reports a dropped event, and closes", async (t) => {
   await emitter.close();
 });
 
-test("waitSent warns only about an unknown option", async (t) => {
+test("waitSent refuses an unknown option", async (t) => {
   const [{ io }] = await servers(t, 1);
-  const warnings = [];
-  t.mock.method(process, "emitWarning", (message) => warnings.push(message));
   assert.equal(await waitSent(io, { timeout: 60_000 }), true);
-  assert.deepEqual(warnings, []);
-  assert.equal(await waitSent(io, { timeoutMs: 1 }), true);
-  assert.match(warnings.join(), /"timeoutMs" for waitSent\. Did you mean "timeout"/);
+  const suggestion = /"timeoutMs" for waitSent\. Did you mean "timeout"/;
+  await assert.rejects(waitSent(io, { timeoutMs: 1 }), suggestion);
 });
 
 slowTest("a server handles received events before its own broadcast", async (t) => {
