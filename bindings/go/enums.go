@@ -236,13 +236,14 @@ const (
 	// or boolean counts as a list of one item. Items compare by value: 1 equals 1.0, and the order
 	// of names does not count.
 	MergeUnion Merge = C.GOSSIP_MERGE_UNION
-	// Merges integers: the highest one. All integer kinds skip other values, such as 0.7, and warn.
+	// Merges numbers: the highest one. The numeric kinds skip all but finite numbers, and warn.
 	MergeMax Merge = C.GOSSIP_MERGE_MAX
-	// Merges integers: the lowest one.
+	// Merges numbers: the lowest one.
 	MergeMin Merge = C.GOSSIP_MERGE_MIN
-	// Merges integers: their sum, which is a floating-point number if it exceeds 64 bits.
+	// Merges numbers: their sum. It is an exact integer if all of them are whole and it fits in 64
+	// bits, and otherwise a floating-point number.
 	MergeSum Merge = C.GOSSIP_MERGE_SUM
-	// Merges integers: the number of members that have one.
+	// Merges numbers: the number of members that have one.
 	MergeCount Merge = C.GOSSIP_MERGE_COUNT
 	// Merges versions, as "1.12.3" or "1.13.0-rc.1": the lowest one by Semantic Versioning, which
 	// all members support. There is no result until every present member has set a version. A

@@ -20,13 +20,14 @@ use crate::store::merge::Merge;
 /// boolean counts as a list of one item. Items compare by value: 1 equals 1.0, and the order of
 /// names does not count.
 pub const GOSSIP_MERGE_UNION: i32 = 1;
-/// Merges integers: the highest one. All integer kinds skip other values, such as 0.7, and warn.
+/// Merges numbers: the highest one. The numeric kinds skip all but finite numbers, and warn.
 pub const GOSSIP_MERGE_MAX: i32 = 2;
-/// Merges integers: the lowest one.
+/// Merges numbers: the lowest one.
 pub const GOSSIP_MERGE_MIN: i32 = 3;
-/// Merges integers: their sum, which is a floating-point number if it exceeds 64 bits.
+/// Merges numbers: their sum. It is an exact integer if all of them are whole and it fits in 64
+/// bits, and otherwise a floating-point number.
 pub const GOSSIP_MERGE_SUM: i32 = 4;
-/// Merges integers: the number of members that have one.
+/// Merges numbers: the number of members that have one.
 pub const GOSSIP_MERGE_COUNT: i32 = 5;
 /// Merges versions, as "1.12.3" or "1.13.0-rc.1": the lowest one by Semantic Versioning, which all
 /// members support. There is no result until every present member has set a version. A warning

@@ -99,7 +99,7 @@ fn message_with_the_type_of_json_must_be_json() {
 }
 
 #[test]
-fn real_kinds_merge_fractions_and_integer_kinds_warn_about_them() {
+fn numeric_kinds_merge_fractions_and_warn_about_nan() {
     let a = open("merged-real", "a", None);
     let [b, c] = ["b", "c"].map(|id| open("merged-real", id, Some(&a)));
     let mut warnings = a.changes(Filter::new(EventKinds::WARNING)).unwrap();
@@ -114,15 +114,10 @@ fn real_kinds_merge_fractions_and_integer_kinds_warn_about_them() {
     wait_for(8.5);
     assert_eq!(a.merged("load", Merge::MaxReal), Ok(Some(7.5.into())));
     assert_eq!(a.merged("load", Merge::MinReal), Ok(Some(1.0.into())));
+    let results = [Merge::Sum, Merge::Max, Merge::Min, Merge::Count]
+        .map(|merge| a.merged("load", merge).unwrap().unwrap());
+    assert_eq!(results, [8.5.into(), 7.5.into(), 1.into(), Value::from(2)]);
     assert_eq!(warned(), [""; 0]);
-
-    for merge in [Merge::Sum, Merge::Max, Merge::Min, Merge::Count] {
-        assert_eq!(a.merged("load", merge), Ok(Some(1.into())), "{merge}");
-    }
-    let lines = warned();
-    let is_helpful =
-        |line: &str| line.contains("b has the number 7.5") && line.contains("SUM_REAL");
-    assert!(matches!(&lines[..], [line] if is_helpful(line)), "{lines:?}");
 
     // A running total would lose 8.5 to rounding here, and NaN would stay in it for good.
     c.set("load", 1e300).unwrap();

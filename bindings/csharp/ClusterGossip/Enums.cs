@@ -238,20 +238,21 @@ namespace ClusterGossip
         Union = 1,
 
         /// <summary>
-        /// Merges integers: the highest one. All integer kinds skip other values, such as 0.7, and
+        /// Merges numbers: the highest one. The numeric kinds skip all but finite numbers, and
         /// warn.
         /// </summary>
         Max = 2,
 
-        /// <summary>Merges integers: the lowest one.</summary>
+        /// <summary>Merges numbers: the lowest one.</summary>
         Min = 3,
 
         /// <summary>
-        /// Merges integers: their sum, which is a floating-point number if it exceeds 64 bits.
+        /// Merges numbers: their sum. It is an exact integer if all of them are whole and it fits
+        /// in 64 bits, and otherwise a floating-point number.
         /// </summary>
         Sum = 4,
 
-        /// <summary>Merges integers: the number of members that have one.</summary>
+        /// <summary>Merges numbers: the number of members that have one.</summary>
         Count = 5,
 
         /// <summary>

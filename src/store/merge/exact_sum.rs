@@ -14,7 +14,7 @@ const DIGITS: usize = 68;
 const FRACTION_BITS: u32 = f64::MANTISSA_DIGITS - 1;
 
 /// The sum in units of the smallest positive `f64`, lowest digit first.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct ExactSum(Box<[i64; DIGITS]>);
 
 impl Default for ExactSum {
@@ -39,8 +39,20 @@ impl ExactSum {
         }
     }
 
+    /// The `f64` that is nearest to this sum plus an integer.
+    pub(super) fn rounded_with(&self, integer: i128) -> f64 {
+        let (mut sum, mut rest) = (self.clone(), integer);
+        // Each step adds the leading 53 bits of the rest, which a float holds exactly.
+        while rest != 0 {
+            let part = rest as f64;
+            sum.add(part);
+            rest -= part as i128;
+        }
+        sum.rounded()
+    }
+
     /// The nearest `f64`, or an infinity if the sum is too large.
-    pub(super) fn rounded(&self) -> f64 {
+    fn rounded(&self) -> f64 {
         match self.digits(1) {
             Some(digits) => round(&digits),
             None => self.digits(-1).map_or(0.0, |digits| -round(&digits)),

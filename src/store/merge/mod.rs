@@ -12,6 +12,7 @@ mod version;
 
 use std::cmp::Ordering;
 use std::collections::BTreeMap;
+use std::ops::Bound;
 
 use xxhash_rust::xxh3::Xxh3;
 
@@ -40,13 +41,14 @@ pub enum Merge {
     /// Every distinct item of the members' JSON lists, compared by value. Another value counts as a
     /// list of one item.
     Union,
-    /// The highest integer.
+    /// The highest number.
     Max,
-    /// The lowest integer.
+    /// The lowest number.
     Min,
-    /// The sum of all integers. For fractions, use [`Merge::SumReal`].
+    /// The sum of all numbers. A sum of integers is exact. With a fraction among them, it is a
+    /// floating-point number that is rounded only once, so all nodes get the same result.
     Sum,
-    /// Number of members that have an integer.
+    /// Number of members that have a number.
     Count,
     /// The lowest version by Semantic Versioning, once every present member has one.
     Version,
@@ -60,12 +62,12 @@ pub enum Merge {
 }
 
 impl Merge {
-    /// The kinds for lists, integers and versions, by their number in the C header from 1.
+    /// The kinds for lists, numbers and versions, by their number in the C header from 1.
     /// [`Merge::REAL`] has the others.
     pub const ALL: [Merge; 6] =
         [Merge::Union, Merge::Max, Merge::Min, Merge::Sum, Merge::Count, Merge::Version];
 
-    /// The kinds for real numbers, which follow [`Merge::ALL`] in the C header.
+    /// The kinds whose result is always a float, which follow [`Merge::ALL`] in the C header.
     pub const REAL: [Merge; 3] = [Merge::MaxReal, Merge::MinReal, Merge::SumReal];
 
     /// What a value contributes.
@@ -89,7 +91,8 @@ impl Merge {
                 Real::of(value).map(Item::Real).into_iter().collect()
             }
             Merge::Max | Merge::Min | Merge::Sum | Merge::Count => {
-                value.as_int().map(Item::Number).into_iter().collect()
+                let integer = value.as_int().map(Item::Number);
+                integer.or_else(|| Real::of(value).map(Item::Real)).into_iter().collect()
             }
         }
     }
@@ -143,6 +146,23 @@ enum Item {
     Real(Real),
     Json(json::Item),
     Version(Version),
+}
+
+impl Item {
+    fn as_number(&self) -> Option<Plain<'static>> {
+        match *self {
+            Item::Number(number) => Some(Plain::Int(number)),
+            Item::Real(Real(number)) => Some(Plain::Double(number)),
+            Item::Json(_) | Item::Version(_) => None,
+        }
+    }
+}
+
+/// Orders numbers exactly. Large integers can round to the same float, so they break the tie.
+fn compare_numbers(a: &Plain<'_>, b: &Plain<'_>) -> Ordering {
+    let rank =
+        |number: Plain<'_>| (Real::of(number), number.as_int().map_or(i128::MAX, i128::from));
+    rank(*a).cmp(&rank(*b))
 }
 
 /// What one member has under the key.
@@ -218,7 +238,9 @@ pub struct Merged {
     values: HashMap<MemberId, Vec<Item>>,
     /// All items, with the number of members that have them.
     items: BTreeMap<Item, usize>,
+    /// The sum of the integers.
     sum: i128,
+    /// The sum of all other numbers.
     real_sum: ExactSum,
     /// Entries that were skipped since the last [`Merged::take_strays`].
     strays: Vec<Entry>,
@@ -313,23 +335,32 @@ impl Merged {
         }
     }
 
+    /// The lowest and the highest integer, followed by the same for the other numbers.
+    fn extremes(&self) -> impl Iterator<Item = &Item> {
+        let last_integer = Item::Number(i64::MAX);
+        let integers = self.items.range(..=&last_integer);
+        let reals = self.items.range((Bound::Excluded(&last_integer), Bound::Unbounded));
+        let ends = [integers, reals].map(|mut range| [range.next(), range.next_back()]);
+        ends.into_iter().flatten().flatten().map(|(item, _)| item)
+    }
+
+    fn total(&self) -> Plain<'static> {
+        let has_real = matches!(self.items.last_key_value(), Some((Item::Real(_), _)));
+        match i64::try_from(self.sum) {
+            Ok(sum) if !has_real => Plain::Int(sum),
+            _ => Plain::Double(self.real_sum.rounded_with(self.sum)),
+        }
+    }
+
     /// Type URL and value of the result; `None` if there is none. `present`: number of present
     /// members.
     pub fn result(&self, present: usize) -> Option<(&'static str, Vec<u8>)> {
-        let number = |item: Option<(&Item, &usize)>| match item {
-            Some((Item::Number(number), _)) => Some(encode(Plain::Int(*number))),
-            Some((Item::Real(Real(number)), _)) => Some(encode(Plain::Double(*number))),
-            _ => None,
-        };
+        let numbers = || self.extremes().filter_map(Item::as_number);
         match self.merge {
             _ if self.values.is_empty() => None,
-            Merge::Max | Merge::MaxReal => number(self.items.last_key_value()),
-            Merge::Min | Merge::MinReal => number(self.items.first_key_value()),
-            Merge::SumReal => Some(encode(Plain::Double(self.real_sum.rounded()))),
-            Merge::Sum => Some(encode(match i64::try_from(self.sum) {
-                Ok(sum) => Plain::Int(sum),
-                Err(_) => Plain::Double(self.sum as f64),
-            })),
+            Merge::Max | Merge::MaxReal => numbers().max_by(compare_numbers).map(encode),
+            Merge::Min | Merge::MinReal => numbers().min_by(compare_numbers).map(encode),
+            Merge::Sum | Merge::SumReal => Some(encode(self.total())),
             Merge::Count => Some(encode(Plain::Int(self.values.len() as i64))),
             Merge::Union => {
                 let texts = self.distinct().map(json::Item::text);
@@ -406,6 +437,35 @@ mod tests {
         assert_eq!(merge(Merge::Version, &versions), "v1.9.2");
         assert_eq!(merge(Merge::Version, &[Plain::Text("1"), Plain::Text("new")]), "none");
         assert!(Merge::ALL.iter().all(|m| merge(*m, &[]) == "none"));
+    }
+
+    #[test]
+    fn fractions_count_and_integers_stay_exact() {
+        let all = |values: &[Plain<'_>]| {
+            [Merge::Sum, Merge::Min, Merge::Max, Merge::Count].map(|rule| merge(rule, values))
+        };
+        let loads = [0.2, 1.0, 7.5].map(Plain::Double);
+        assert_eq!(all(&loads), ["Double(8.7)", "Double(0.2)", "Double(7.5)", "3"]);
+        let large = [Plain::Int(i64::MAX - 1), Plain::Int(i64::MAX), Plain::Double(0.5)];
+        assert_eq!(merge(Merge::Max, &large), i64::MAX.to_string());
+        assert_eq!(merge(Merge::Min, &large[..2]), (i64::MAX - 1).to_string());
+        let beyond = [Plain::Int(i64::MAX), Plain::Double((1u64 << 63) as f64)];
+        assert_eq!(merge(Merge::Min, &beyond), i64::MAX.to_string());
+        // Rounding the integer first would give 2^53.
+        let close = [Plain::Int((1 << 53) + 1), Plain::Double(0.5)];
+        assert_eq!(merge(Merge::Sum, &close), "Double(9007199254740994.0)");
+        let negative = [Plain::Int(-3), Plain::Double(0.5), Plain::Double(f64::NAN)];
+        assert_eq!(all(&negative), ["Double(-2.5)", "-3", "Double(0.5)", "2"]);
+    }
+
+    #[test]
+    fn sum_is_an_integer_again_when_the_fraction_is_gone() {
+        let (mut values, mut merged) = (Values::default(), Merged::new(Merge::Sum));
+        values.set(&entry("a", 1, 1, Plain::Int((1 << 53) + 1)), true, true);
+        values.set(&entry("b", 1, 1, Plain::Double(0.1)), true, true);
+        shown(&mut values, &mut merged, 2);
+        values.set(&entry("b", 1, 2, Plain::Int(2)), true, true);
+        assert_eq!(shown(&mut values, &mut merged, 2), "9007199254740995");
     }
 
     #[test]

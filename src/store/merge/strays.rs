@@ -1,4 +1,4 @@
-//! *Strays*: values that a merge cannot use, such as 0.7 in an integer sum. They change or prevent
+//! *Strays*: values that a merge cannot use, such as a string in a sum. They change or prevent
 //! the result, so a warning names them, but not on every read.
 
 use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
@@ -41,13 +41,7 @@ impl Strays {
                 "has no result because a value is not a version",
                 "set a string such as \"1.12.3\"",
             ),
-            Merge::MaxReal | Merge::MinReal | Merge::SumReal => {
-                ("skips values that are not finite numbers", "set a number")
-            }
-            _ => (
-                "skips values that are not integers",
-                "for fractions, merge with SUM_REAL, MIN_REAL or MAX_REAL",
-            ),
+            _ => ("skips values that are not finite numbers", "set a number"),
         };
         let mut new: Vec<&Entry> =
             entries.iter().filter(|entry| self.note(entry, problem)).collect();

@@ -305,13 +305,14 @@ class Merge(OpenEnum):
     #: or boolean counts as a list of one item. Items compare by value: 1 equals 1.0, and the order
     #: of names does not count.
     UNION = 1
-    #: Merges integers: the highest one. All integer kinds skip other values, such as 0.7, and warn.
+    #: Merges numbers: the highest one. The numeric kinds skip all but finite numbers, and warn.
     MAX = 2
-    #: Merges integers: the lowest one.
+    #: Merges numbers: the lowest one.
     MIN = 3
-    #: Merges integers: their sum, which is a floating-point number if it exceeds 64 bits.
+    #: Merges numbers: their sum. It is an exact integer if all of them are whole and it fits in 64
+    #: bits, and otherwise a floating-point number.
     SUM = 4
-    #: Merges integers: the number of members that have one.
+    #: Merges numbers: the number of members that have one.
     COUNT = 5
     #: Merges versions, as "1.12.3" or "1.13.0-rc.1": the lowest one by Semantic Versioning, which
     #: all members support. There is no result until every present member has set a version. A
