@@ -1,3 +1,4 @@
+using System;
 using System.Collections;
 using System.Collections.Generic;
 using System.Diagnostics;
@@ -5,7 +6,7 @@ using System.Linq;
 
 namespace ClusterGossip
 {
-    /// <content>Keeps secrets out of messages, logs and debuggers.</content>
+    /// <content>Keeps secrets out of messages, logs, serializers and debuggers.</content>
     public sealed partial class NodeSettings
     {
         private const string Hidden = "(secret)";
@@ -36,11 +37,32 @@ namespace ClusterGossip
         }
 
         private IEnumerable<KeyValuePair<string, object?>> WithoutSecrets() =>
-            this.Select(each => new KeyValuePair<string, object?>(
-                HasKey(each.Key) ? Hidden : each.Key,
-                each.Value != null && (IsSecret(each.Key) || HasKey(each.Value))
-                    ? Hidden
-                    : each.Value));
+            WithSecretsAs(_ => Hidden);
+
+        private IEnumerable<KeyValuePair<string, object?>> WithSecretsAs(Func<object, object> hide)
+        {
+            foreach (KeyValuePair<string, object?> each in this)
+            {
+                yield return new KeyValuePair<string, object?>(
+                    HasKey(each.Key) ? Hidden : each.Key,
+                    each.Value != null && (IsSecret(each.Key) || HasKey(each.Value))
+                        ? hide(each.Value)
+                        : each.Value);
+            }
+        }
+
+        /// <summary>A secret that can be copied to other settings, but not serialized.</summary>
+        private sealed class Concealed
+        {
+            private readonly object value;
+
+            internal Concealed(object value) => this.value = value;
+
+            public override string ToString() => Hidden;
+
+            internal static object? Reveal(object? value) =>
+                value is Concealed secret ? secret.value : value;
+        }
 
         private sealed class DebuggerView
         {

@@ -86,7 +86,8 @@ namespace ClusterGossip
                         .Select(variable => variable.Key + "=" + variable.Value + "\0")));
                 Calls.gossip_config_read_env(config, Encoding.UTF8.GetString(variables));
             }
-            Write(config, this);
+            Write(config,
+                names.Select(name => new KeyValuePair<string, object?>(name, this[name])));
         }
 
         internal static string NativeText(string name, object? value) =>

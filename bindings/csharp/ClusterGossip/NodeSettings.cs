@@ -103,7 +103,7 @@ namespace ClusterGossip
                 {
                     names.Add(name);
                 }
-                values[name] = value;
+                values[name] = Concealed.Reveal(value);
             }
         }
 
@@ -117,6 +117,10 @@ namespace ClusterGossip
         /// <summary>
         /// Enumerates the settings in the order in which they were first set, with their secrets.
         /// </summary>
+        /// <remarks>
+        /// Serializers and LINQ use the interface instead, which has an opaque object in place of
+        /// each secret. Settings and <see cref="Node.ReconfigureMany"/> accept that object.
+        /// </remarks>
         /// <returns>Names and values.</returns>
         public IEnumerator<KeyValuePair<string, object?>> GetEnumerator()
         {
@@ -125,6 +129,10 @@ namespace ClusterGossip
                 yield return new KeyValuePair<string, object?>(name, values[name]);
             }
         }
+
+        IEnumerator<KeyValuePair<string, object?>>
+            IEnumerable<KeyValuePair<string, object?>>.GetEnumerator() =>
+            WithSecretsAs(value => new Concealed(value)).GetEnumerator();
 
         // Loggers use this form to print a collection.
         IEnumerator IEnumerable.GetEnumerator() => WithoutSecrets().GetEnumerator();
@@ -142,6 +150,7 @@ namespace ClusterGossip
         /// </exception>
         public static string ToText(string name, object? value)
         {
+            value = Concealed.Reveal(value);
             if (value is bool && Types.Value.TryGetValue(name, out string? type)
                 && type != "choice")
             {

@@ -52,7 +52,29 @@ namespace ClusterGossip.Tests
                     HasNoKey(settings + Dump(dump));
                     Check.Contains("cluster=shop", Dump(dump));
                 }
-                Check.True(settings.Last().Value == value, "the program can still read it");
+                Check.True(settings[name] == value, "the program can still read it");
+            }
+        }
+
+        public void SerializersSeeNoSecretButCopiesKeepIt()
+        {
+            NodeSettings settings =
+                new NodeSettings { Cluster = "shop", Secret = key, Keys = new[] { key } };
+#if NET
+            string json = System.Text.Json.JsonSerializer.Serialize(new { Gossip = settings });
+            HasNoKey(json);
+            Check.Contains("shop", json);
+#endif
+            NodeSettings copy = new NodeSettings();
+            foreach (KeyValuePair<string, object> each in settings.ToList())
+            {
+                HasNoKey(Dump(each));
+                copy[each.Key] = each.Value;
+            }
+            Check.Equal(key, copy.Secret);
+            foreach (KeyValuePair<string, object> each in copy)
+            {
+                Check.True(each.Value == settings[each.Key], "foreach has the real values");
             }
         }
 

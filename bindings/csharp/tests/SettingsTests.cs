@@ -46,9 +46,9 @@ namespace ClusterGossip.Tests
 
         public void CollectionOfSettings()
         {
-            NodeSettings settings = new NodeSettings { { "a", 1 }, { "b", 2 } };
-            settings["a"] = 3;
-            Check.Equal(new[] { "a=3", "b=2" },
+            NodeSettings settings = new NodeSettings { { "weight", 1 }, { "name", 2 } };
+            settings["weight"] = 3;
+            Check.Equal(new[] { "weight=3", "name=2" },
                 settings.Select(each => each.Key + "=" + each.Value));
             Check.True(settings["c"] == null, "what was not given is null");
         }
