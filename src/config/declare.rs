@@ -29,6 +29,8 @@ macro_rules! settings {
             pub is_bind_explicit: bool,
             /// The user has set `message_grace`, even if to its default.
             pub is_message_grace_explicit: bool,
+            /// The user has set `require_peer`, even if to its default.
+            pub is_require_peer_explicit: bool,
             /// The user has set `seal`, even if to its default.
             pub is_seal_explicit: bool,
             /// The user has set `leave_timeout`, even if to its default.
@@ -43,6 +45,7 @@ macro_rules! settings {
                     follows_seal: false,
                     is_bind_explicit: false,
                     is_message_grace_explicit: false,
+                    is_require_peer_explicit: false,
                     is_seal_explicit: false,
                     is_leave_timeout_explicit: false,
                 }

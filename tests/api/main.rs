@@ -2,6 +2,7 @@
 
 mod agreement;
 mod alone;
+mod backplane;
 mod defaults;
 mod drain;
 mod edge_cases;

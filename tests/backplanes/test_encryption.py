@@ -25,6 +25,13 @@ def test_job_without_the_secret_delivers_nothing_and_says_why(service: Service) 
     assert client.take() == ["end"]
 
 
+def test_job_with_seeds_that_finds_no_worker_fails(service: Service) -> None:
+    service.connect(service.run("serve", seeds="127.0.0.1", secret=SECRET))
+    job = service.run("publish", "all", "1", seeds="127.0.0.1", secret=SECRET, cluster="misspelt")
+    assert job.wait(TIMEOUT) != 0
+    assert "found no other member" in job.log()
+
+
 def test_job_beside_another_application_does_not_warn(service: Service) -> None:
     service.connect(service.run("serve", cluster="other", secret=SECRET))
     job = service.run("publish", "all", "1", require_peer="off")

@@ -133,7 +133,12 @@ internal sealed class Backplane(
     /// <summary>Waits until this process knows the servers, and they can answer it.</summary>
     internal async Task WaitReadyAsync(CancellationToken token)
     {
-        // A background job must find the servers before it listens: see BackplaneNode.
+        // A background job must find the servers before it listens: see BackplaneNode. It can send
+        // once it has found them.
+        if (!receiving!.IsValueCreated)
+        {
+            await node.WaitSendRoomAsync(0, ReadyTimeout, token).ConfigureAwait(false);
+        }
         await node.WaitSyncedAsync(ReadyTimeout, token).ConfigureAwait(false);
         await WaitListeningAsync().WaitAsync(token).ConfigureAwait(false);
     }

@@ -14,6 +14,11 @@ impl Hub {
         self.registry.table.read().of_topic(topic, audience).next().is_some()
     }
 
+    /// Whether any topic has a listener. Takes no lock.
+    pub(in crate::store) fn has_any_listener(&self) -> bool {
+        self.registry.wants(kind::MESSAGE)
+    }
+
     /// The topics that have a listener, sorted.
     pub(in crate::store) fn topics(&self) -> Vec<String> {
         if !self.registry.wants(kind::MESSAGE) {

@@ -4,6 +4,7 @@
 //! bootstraps a cluster of its own, in which a broadcast succeeds without a receiver.
 
 use std::net::SocketAddr;
+use std::sync::atomic::Ordering::Relaxed;
 
 use crate::error::{Error, Result, Status};
 use crate::model::{PUBLISHER_TAG, SealMode};
@@ -18,22 +19,39 @@ impl Store {
         }
     }
 
-    /// Fails with `NotReady` while `require_peer` forbids sending.
+    /// Fails with `NotReady` while this node must find another member before it sends.
     pub(crate) fn check_peer(&self) -> Result<()> {
         // Two jobs with the same wrong settings find each other, which proves nothing.
         let has_peer = || self.members.has_any_without_tag(PUBLISHER_TAG);
-        if !self.messages.requires_peer || has_peer() {
+        let (problem, peer) = if self.messages.requires_peer && !has_peer() {
+            ("require_peer is on, and this node has", "a member without require_peer")
+        } else if self.is_lost_job() {
+            ("this process only sends, and its seeds have", "a web worker with an open node")
+        } else {
             return Ok(());
-        }
+        };
         let rejected_by = *self.messages.rejected_by.lock();
         let cause = match rejected_by {
             Some(by) => self.explain_rejection(by),
-            None => "check that a member without require_peer is running, and that this process \
-                     has the same cluster name, seeds and secret"
-                .to_owned(),
+            None => format!(
+                "check that {peer} is running, and that this process has the same cluster name, \
+                 seeds and secret"
+            ),
         };
-        let text = format!("require_peer is on, and this node has found no other member: {cause}");
-        Err(Error::new(Status::NotReady, text))
+        Err(Error::new(Status::NotReady, format!("{problem} found no other member: {cause}")))
+    }
+
+    /// Whether this is a backplane node whose seeds promise a cluster that it has never met. A node
+    /// with a listener is a web worker, which may be the only one.
+    fn is_lost_job(&self) -> bool {
+        let flag = &self.messages.may_be_lost_job;
+        if !flag.load(Relaxed) {
+            return false;
+        }
+        let has_departed = || self.members.list(true).iter().any(|it| !it.status.is_present());
+        let is_lost =
+            !self.hub.has_any_listener() && self.members.arrived() <= 1 && !has_departed();
+        flag.fetch_and(is_lost, Relaxed) && is_lost
     }
 
     /// Handles a message without receivers, and warns at most once.

@@ -57,6 +57,8 @@ pub(crate) struct Messages {
     discarded: Mutex<drain::Discarded>,
     /// A copy of the `require_peer` setting, so that a send takes no lock for it.
     requires_peer: bool,
+    /// This backplane node has seeds, but has neither met a member nor listened so far.
+    may_be_lost_job: AtomicBool,
     rejected_by: Mutex<Option<SocketAddr>>,
 }
 
@@ -79,6 +81,9 @@ impl Messages {
             is_limited_to_handlers,
             discarded: Mutex::default(),
             requires_peer: settings.require_peer,
+            may_be_lost_job: AtomicBool::new(
+                settings.backplane && settings.has_seeds() && !settings.is_require_peer_explicit,
+            ),
             rejected_by: Mutex::default(),
         }
     }

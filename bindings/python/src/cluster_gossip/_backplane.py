@@ -27,6 +27,8 @@ Send = Callable[[Node, str, bytes], int]
 
 #: Seconds that a connect or a send waits for the cluster before it raises TimeoutError.
 TIMEOUT = 15.0
+# A node that listens on this topic is a web worker. Nothing is sent on it.
+_WORKER_TOPIC = "backplane:worker"
 _MUST_WAIT = (errors.NotReadyError, errors.LimitError)
 # A leaving node still delivers the messages that it has accepted, so their sends do not fail.
 _HAS_STOPPED = (errors.LeftError, errors.ClosedError)
@@ -83,6 +85,9 @@ class Backplane:
         # An event loop has an entry only while one of its tasks is waiting to send.
         self._turns: WeakValueDictionary[object, asyncio.Lock] = WeakValueDictionary()
         self._last_sent = 0.0
+        #: Whether this process serves clients, and so may be the cluster's only member.
+        self.is_web_worker = not write_only
+        self._worker_listener: tuple[Node, Changes] | None = None
 
     def node(self) -> Node:
         # A node also counts as closed in a forked child.
@@ -122,7 +127,11 @@ class Backplane:
             with suppress(*_MUST_WAIT):
                 return self._try_send(Node.send, node, topic, data)
             with self._send_timeout(start) as timeout:
-                node.wait_send_room(len(data), timeout)
+                if node.is_synced:
+                    self._listen_as_worker(node)
+                    node.wait_send_room(len(data), timeout)
+                else:
+                    node.wait_synced(timeout)
 
     async def send_async(self, topic: str, data: bytes, send: Send = Node.send) -> int:
         """Like :meth:`send`. A message never overtakes a waiting message of the same event loop."""
@@ -139,7 +148,20 @@ class Backplane:
                 with suppress(*_MUST_WAIT):
                     return self._try_send(send, node, topic, data)
                 with self._send_timeout(start) as timeout:
-                    await node.wait_send_room_async(len(data), timeout)
+                    if node.is_synced:
+                        self._listen_as_worker(node)
+                        await node.wait_send_room_async(len(data), timeout)
+                    else:
+                        await node.wait_synced_async(timeout)
+
+    def _listen_as_worker(self, node: Node) -> None:
+        """Lets a lone web worker send before its first client, which a job without peers cannot.
+
+        Call it only after the sync, because a node that listens does not wait for paused workers.
+        """
+        is_listening = self._worker_listener is not None and self._worker_listener[0] is node
+        if self.is_web_worker and not is_listening and len(node.members()) == 1:
+            self._worker_listener = node, node.listen(_WORKER_TOPIC)
 
     def _try_send(self, send: Send, node: Node, topic: str, data: bytes) -> int:
         receivers = send(node, topic, data)

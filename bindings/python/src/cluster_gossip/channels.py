@@ -15,6 +15,7 @@ from __future__ import annotations
 import asyncio
 import os
 import secrets
+import sys
 from typing import TYPE_CHECKING, Any, Awaitable, Callable, Mapping, Pattern
 
 import msgpack  # type: ignore
@@ -88,6 +89,8 @@ class GossipChannelLayer(BaseChannelLayer):  # type: ignore[misc]
         self.channel_capacity = self.compile_capacities(channel_capacity or {})
         self.prefix, self.group_expiry = prefix, group_expiry
         self._backplane = Backplane(node, settings, ordered)
+        # Workers and jobs share their settings, but only asgi.py imports this module.
+        self._backplane.is_web_worker = "django.core.asgi" in sys.modules
         self._cached_router: Router | None = None
 
     def get_node(self) -> Node:
@@ -261,6 +264,7 @@ async def lifespan(
     try:
         for alias in channel_layers.configs:
             if isinstance(layer := channel_layers[alias], GossipChannelLayer):
+                layer._backplane.is_web_worker = True
                 layer.get_node()
     except Exception as error:
         # A server would take an exception for a lack of lifespan support, and start anyway.
