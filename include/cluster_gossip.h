@@ -770,6 +770,16 @@ gossip_status gossip_statistics_read(const void *heartbeat,
 // Flag of gossip_get with GOSSIP_GET_SHARED: a text that spells a boolean or a number, such as
 // "false", is returned as that value.
 #define GOSSIP_GET_PARSED 0x10u
+// Flag of gossip_get with GOSSIP_GET_SHARED, for one key: you convert the value to a type. The
+// node remembers the version, so that GOSSIP_GET_FALLBACKS can return it later.
+#define GOSSIP_GET_TYPED 0x20u
+// Flag of gossip_get with GOSSIP_GET_SHARED, for one key whose value does not fit your type: list
+// what to use instead. Take the first entry that fits, or else your default. Unless that entry has
+// the value's sequence number, call gossip_shared_reject. Works before the node is synced.
+//
+// The list has the value, the boolean or number that its text spells, and the boolean for 0 or 1.
+// The same follows for each version that was last read with GOSSIP_GET_TYPED or this flag.
+#define GOSSIP_GET_FALLBACKS 0x40u
 // Flag of gossip_set_with and gossip_set_plain: write nothing if the entry already has this type
 // and value, and neither has a time to live.
 #define GOSSIP_SET_IF_CHANGED 0x1u
@@ -898,6 +908,18 @@ gossip_status gossip_get(gossip_node node,
                          size_t key_len,
                          uint32_t flags,
                          gossip_entries **out);
+
+// Reports that you ignore a member's entry, because it has the wrong type or cannot be parsed.
+//
+// The node warns once per key and type, so you can call this on every read. seq and expected are
+// as in gossip_shared_reject.
+gossip_status gossip_reject(gossip_node node,
+                            const char *member,
+                            const char *key,
+                            size_t key_len,
+                            uint64_t seq,
+                            const char *expected,
+                            size_t expected_len);
 
 // Reads one of this node's own entries. The list is empty if there is none. Free *out with
 // gossip_entries_free.
@@ -2198,9 +2220,9 @@ gossip_status gossip_share_plain(gossip_node node,
 // Reads a feature flag: a shared value of kind GOSSIP_VALUE_BOOL, as 0 or 1. Set *value to your
 // default first. Never waits for the network.
 //
-// The call keeps the default and returns GOSSIP_OK if the key has no value, the node is not synced
-// yet, or the value has another kind. It reports the last case like gossip_shared_reject. It also
-// accepts a text that spells the value, such as "false".
+// The call keeps the default and returns GOSSIP_OK if the key has no value, or the node is not
+// synced yet. It also accepts 0, 1 and a text that spells the value, such as "false". It reports
+// any other value like gossip_shared_reject, and reads the last good value if there is one.
 //
 // GOSSIP_ERR_INVALID_KEY, GOSSIP_ERR_RESERVED_KEY, GOSSIP_ERR_ID_TAKEN.
 gossip_status gossip_shared_bool(gossip_node node, const char *key, size_t key_len, int32_t *value);
@@ -2243,7 +2265,7 @@ gossip_status gossip_wait_saved(gossip_node node,
 // - seq: that of the entry that you have read. The call does nothing if it is outdated.
 // - expected: completes "the application expects", for example "a port number".
 //
-// The errors are those of reading the value.
+// GOSSIP_ERR_INVALID_KEY, GOSSIP_ERR_RESERVED_KEY.
 gossip_status gossip_shared_reject(gossip_node node,
                                    const char *key,
                                    size_t key_len,

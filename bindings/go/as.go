@@ -19,8 +19,8 @@ type Plain interface {
 //	load, err := clustergossip.As[float64](entry.Value)
 //
 // A number is returned as any type that holds it exactly, because one member may write Int(1) and
-// another Float(0.7) under the same key. As fails with ErrWrongType if the value does not fit the
-// type; the message names both.
+// another Float(0.7) under the same key. A Float is also returned as the nearest float32. As fails
+// with ErrWrongType if the value does not fit the type; the message names both.
 func As[T Plain](value Value) (T, error) {
 	var out T
 	if !assign(reflect.ValueOf(&out).Elem(), value) {
@@ -48,7 +48,8 @@ func assign(out reflect.Value, value Value) bool {
 	case out.CanFloat():
 		number, exact := toFloat(value)
 		if kind == reflect.Float32 && float64(float32(number)) != number && !math.IsNaN(number) {
-			exact = false
+			_, isFloat := value.(Float)
+			exact = isFloat && !out.OverflowFloat(number) && float32(number) != 0
 		}
 		if exact {
 			out.SetFloat(number)

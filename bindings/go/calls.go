@@ -112,6 +112,8 @@ package clustergossip
 // #cgo nocallback shim_delete_seq
 // #cgo noescape shim_get
 // #cgo nocallback shim_get
+// #cgo noescape shim_reject
+// #cgo nocallback shim_reject
 // #cgo noescape shim_get_own
 // #cgo nocallback shim_get_own
 // #cgo noescape shim_entry_bool
@@ -663,6 +665,13 @@ func gossip_get(node nodeID, member *string, key string, flags uint32) (entryLis
 	result := C.shim_get(node.c(), optionalChars(member), C.size_t(optionalLen(member)),
 		chars(key), C.size_t(len(key)), C.uint32_t(flags))
 	return takeEntries(&result)
+}
+
+// Reports that you ignore a member's entry, because it has the wrong type or cannot be parsed.
+func gossip_reject(node nodeID, member string, key string, seq uint64, expected string) error {
+	result := C.shim_reject(node.c(), chars(member), C.size_t(len(member)), chars(key),
+		C.size_t(len(key)), C.uint64_t(seq), chars(expected), C.size_t(len(expected)))
+	return failure(&result)
 }
 
 // Reads one of this node's own entries.

@@ -106,6 +106,15 @@ const getSynced = C.GOSSIP_GET_SYNCED
 // "false", is returned as that value.
 const getParsed = C.GOSSIP_GET_PARSED
 
+// Flag of gossip_get with GOSSIP_GET_SHARED, for one key: you convert the value to a type. The node
+// remembers the version, so that GOSSIP_GET_FALLBACKS can return it later.
+const getTyped = C.GOSSIP_GET_TYPED
+
+// Flag of gossip_get with GOSSIP_GET_SHARED, for one key whose value does not fit your type: list
+// what to use instead. Take the first entry that fits, or else your default. Unless that entry has
+// the value's sequence number, call gossip_shared_reject. Works before the node is synced.
+const getFallbacks = C.GOSSIP_GET_FALLBACKS
+
 // Flag of gossip_set_with and gossip_set_plain: write nothing if the entry already has this type
 // and value, and neither has a time to live.
 const setIfChanged = C.GOSSIP_SET_IF_CHANGED

@@ -109,10 +109,10 @@ func TestSharedValueFallsBackToTheDefault(t *testing.T) {
 	}
 	expect(node, 7)
 	expect(unsynced, 7)
-	for value, expected := range map[cg.Value]int{cg.Float(20): 20, cg.Text("many"): 7} {
+	for i, value := range []cg.Value{cg.Text("many"), cg.Float(20), cg.Text("many")} {
 		_, err := node.Share("limit", value)
 		must(t, err)
-		expect(node, expected)
+		expect(node, []int{7, 20, 20}[i])
 	}
 	_, err := cg.SharedValue(node, "", 7)
 	fails(t, "an empty key", err, cg.ErrInvalidKey)

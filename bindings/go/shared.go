@@ -4,8 +4,7 @@ package clustergossip
 
 import (
 	"context"
-	"errors"
-	"fmt"
+	"reflect"
 	"runtime"
 	"strings"
 )
@@ -68,28 +67,17 @@ func (n *Node) getShared(key string, flags uint32) (Entry, bool, error) {
 //
 //	enabled, err := clustergossip.SharedValue(node, "flags/checkout", false)
 //
-// It returns the fallback if there is no value, if the value does not fit the type, or if the node
-// is not synced yet. For an invalid key or a closed node, it returns the fallback and an error.
-// A text that spells a boolean or a number fits that type.
+// It returns the fallback if there is no value, or if the node is not synced yet. For an invalid
+// key or a closed node, it returns the fallback and an error.
+//
+// A text counts as the boolean or number that it spells, and 0 and 1 count as booleans. A value
+// that does not fit the type causes a warning. SharedValue then returns the last value that it has
+// read and that fits, or else the fallback.
 func SharedValue[T Plain](n *Node, key string, fallback T) (T, error) {
-	entry, found, err := n.GetShared(key)
-	if found {
-		if value, err := As[T](entry.Value); err == nil {
-			return value, nil
-		}
-		if _, isText := entry.Value.(Text); isText {
-			// A failed read has no value, which As refuses.
-			parsed, _, _ := n.getShared(key, getParsed)
-			if value, err := As[T](parsed.Value); err == nil {
-				return value, nil
-			}
-		}
-		_ = gossip_shared_reject(n.id, key, entry.Seq, fmt.Sprintf("%T", fallback))
-	}
-	if errors.Is(err, ErrNotReady) {
-		err = nil
-	}
-	return fallback, err
+	return Decoder[T]{
+		Name:   reflect.TypeFor[T]().String(),
+		Decode: func(entry Entry) (T, error) { return As[T](entry.Value) },
+	}.Shared(n, key, fallback)
 }
 
 // SharedEntries returns the shared values whose key begins with prefix, ordered by key. It fails

@@ -675,6 +675,21 @@ static inline shim_result shim_get(gossip_node node, const char *member, size_t 
     return result;
 }
 
+static inline shim_result shim_reject(gossip_node node, const char *member, size_t member_len,
+    const char *key, size_t key_len, uint64_t seq, const char *expected, size_t expected_len)
+{
+    shim_result result = {0};
+    shim_text member_copy;
+    shim_text_init(&member_copy, member, member_len, "the member's id", &result);
+    if (result.status == GOSSIP_OK) {
+        result.status = gossip_reject(node, member_copy.text, key, key_len, seq, expected,
+            expected_len);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
+    shim_text_free(&member_copy);
+    return result;
+}
+
 static inline shim_result shim_get_own(gossip_node node, const char *key, size_t key_len)
 {
     shim_result result = {0};

@@ -13,6 +13,7 @@ use crate::ffi::support::input::{
     SETTINGS_MAX, SHORT_TEXT_MAX, bytes, key, optional_text, out, sized_text, timeout,
 };
 use crate::runtime::api::node::Node;
+use crate::runtime::api::rejection;
 use crate::wire::value::{self, Plain};
 
 /// Flag of gossip_share and gossip_share_plain: writes a default, which loses to every real write
@@ -141,9 +142,9 @@ unsafe fn read<T>(
 /// Reads a feature flag: a shared value of kind GOSSIP_VALUE_BOOL, as 0 or 1. Set *value to your
 /// default first. Never waits for the network.
 ///
-/// The call keeps the default and returns GOSSIP_OK if the key has no value, the node is not synced
-/// yet, or the value has another kind. It reports the last case like gossip_shared_reject. It also
-/// accepts a text that spells the value, such as "false".
+/// The call keeps the default and returns GOSSIP_OK if the key has no value, or the node is not
+/// synced yet. It also accepts 0, 1 and a text that spells the value, such as "false". It reports
+/// any other value like gossip_shared_reject, and reads the last good value if there is one.
 ///
 /// GOSSIP_ERR_INVALID_KEY, GOSSIP_ERR_RESERVED_KEY, GOSSIP_ERR_ID_TAKEN.
 #[unsafe(no_mangle)]
@@ -229,7 +230,7 @@ pub unsafe extern "C" fn gossip_wait_saved(
 /// - seq: that of the entry that you have read. The call does nothing if it is outdated.
 /// - expected: completes "the application expects", for example "a port number".
 ///
-/// The errors are those of reading the value.
+/// GOSSIP_ERR_INVALID_KEY, GOSSIP_ERR_RESERVED_KEY.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn gossip_shared_reject(
     node: gossip_node,
@@ -245,6 +246,6 @@ pub unsafe extern "C" fn gossip_shared_reject(
         let key = unsafe { self::key(key, key_len, false) }?;
         // SAFETY: the same holds for this text.
         let expected = unsafe { sized_text("expected", expected, expected_len, SETTINGS_MAX) }?;
-        node.node.reject_shared(key, seq, expected)
+        rejection::reject_shared(node.node.store()?, key, seq, expected)
     })
 }

@@ -13,9 +13,11 @@ use crate::error::Result;
 use crate::ffi::support::guard::{guard_err_quick, guard_quick};
 use crate::ffi::support::handle;
 use crate::ffi::support::input::{
-    SHORT_TEXT_MAX, bytes, flags, invalid, key, member, optional_text, out, sized_text, ttl,
+    SETTINGS_MAX, SHORT_TEXT_MAX, bytes, flags, invalid, key, member, optional_text, out,
+    sized_text, ttl,
 };
 use crate::runtime::api::node::SetOptions;
+use crate::runtime::api::rejection;
 use crate::runtime::host::clock;
 use crate::wire::value::{self, Plain};
 
@@ -34,6 +36,16 @@ pub const GOSSIP_GET_SYNCED: u32 = 8u32;
 /// Flag of gossip_get with GOSSIP_GET_SHARED: a text that spells a boolean or a number, such as
 /// "false", is returned as that value.
 pub const GOSSIP_GET_PARSED: u32 = 16u32;
+/// Flag of gossip_get with GOSSIP_GET_SHARED, for one key: you convert the value to a type. The
+/// node remembers the version, so that GOSSIP_GET_FALLBACKS can return it later.
+pub const GOSSIP_GET_TYPED: u32 = 32u32;
+/// Flag of gossip_get with GOSSIP_GET_SHARED, for one key whose value does not fit your type: list
+/// what to use instead. Take the first entry that fits, or else your default. Unless that entry has
+/// the value's sequence number, call gossip_shared_reject. Works before the node is synced.
+///
+/// The list has the value, the boolean or number that its text spells, and the boolean for 0 or 1.
+/// The same follows for each version that was last read with GOSSIP_GET_TYPED or this flag.
+pub const GOSSIP_GET_FALLBACKS: u32 = 64u32;
 /// Flag of gossip_set_with and gossip_set_plain: write nothing if the entry already has this type
 /// and value, and neither has a time to live.
 pub const GOSSIP_SET_IF_CHANGED: u32 = 1u32;
@@ -365,7 +377,8 @@ pub unsafe extern "C" fn gossip_get(
             let node = handle::get::<NodeObject>(node.id)?;
             let known =
                 GOSSIP_GET_DEPARTED | GOSSIP_GET_PREFIX | GOSSIP_GET_SHARED | GOSSIP_GET_SYNCED;
-            let flags = self::flags(flags, known | GOSSIP_GET_PARSED)?;
+            let typed = GOSSIP_GET_TYPED | GOSSIP_GET_FALLBACKS;
+            let flags = self::flags(flags, known | GOSSIP_GET_PARSED | typed)?;
             let prefix = flags & GOSSIP_GET_PREFIX != 0;
             let member = self::member(member)?;
             let key = self::key(key, key_len, prefix)?;
@@ -379,6 +392,13 @@ pub unsafe extern "C" fn gossip_get(
                 _ if shared && (departed || member.is_some()) => {
                     return Err(invalid("shared values do not belong to a member"));
                 }
+                _ if flags & typed != 0 && (prefix || !shared) => {
+                    return Err(invalid("a typed read needs GOSSIP_GET_SHARED and a whole key"));
+                }
+                _ if flags & GOSSIP_GET_FALLBACKS != 0 => {
+                    EntryViews::Many(store.shared_fallbacks(now, key)?)
+                }
+                _ if flags & GOSSIP_GET_TYPED != 0 => node.node.read_shared_typed(key)?.into(),
                 _ if shared && flags & GOSSIP_GET_PARSED != 0 => {
                     let found = node.node.read_shared(key, prefix)?.into_iter();
                     EntryViews::Many(
@@ -395,6 +415,33 @@ pub unsafe extern "C" fn gossip_get(
             place.put(gossip_entries::new(found));
             Ok(())
         }
+    })
+}
+
+/// Reports that you ignore a member's entry, because it has the wrong type or cannot be parsed.
+///
+/// The node warns once per key and type, so you can call this on every read. seq and expected are
+/// as in gossip_shared_reject.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn gossip_reject(
+    node: gossip_node,
+    member: *const c_char,
+    key: *const c_char,
+    key_len: usize,
+    seq: u64,
+    expected: *const c_char,
+    expected_len: usize,
+) -> gossip_status {
+    guard_quick(|| {
+        let node = handle::get::<NodeObject>(node.id)?;
+        // SAFETY: the caller passes texts as their lengths say or with a NUL, or NULL.
+        let (member, key, expected) = unsafe {
+            let expected = sized_text("expected", expected, expected_len, SETTINGS_MAX)?;
+            (self::member(member)?, self::key(key, key_len, false)?, expected)
+        };
+        let member = member.ok_or_else(|| invalid("the member id is NULL"))?;
+        rejection::reject_entry(node.node.store()?, member, key, seq, expected);
+        Ok(())
     })
 }
 

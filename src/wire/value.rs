@@ -53,9 +53,9 @@ impl Plain<'_> {
         }
     }
 
-    /// The boolean or number that a text spells, as an operator would type it.
+    /// The boolean or number that a text or a JSON scalar spells, as an operator would type it.
     pub fn parsed(&self) -> Option<Plain<'static>> {
-        let Plain::Text(text) = self else { return None };
+        let (Plain::Text(text) | Plain::Json(text)) = self else { return None };
         let text = text.trim().to_ascii_lowercase();
         let double = || text.parse().ok().filter(|number: &f64| number.is_finite());
         match text.as_str() {
@@ -63,6 +63,17 @@ impl Plain<'_> {
             "false" | "off" | "no" => Some(Plain::Bool(false)),
             _ => text.parse().ok().map(Plain::Int).or_else(|| double().map(Plain::Double)),
         }
+    }
+
+    /// The other values that this value stands for, if a reader cannot use its own type: the
+    /// boolean or number that it spells, and the boolean for 0 or 1.
+    pub(crate) fn conversions(&self) -> impl Iterator<Item = Plain<'static>> + use<> {
+        let parsed = self.parsed();
+        let switch = match parsed.map_or_else(|| self.as_int(), |parsed| parsed.as_int()) {
+            Some(number @ (0 | 1)) => Some(Plain::Bool(number == 1)),
+            _ => None,
+        };
+        parsed.into_iter().chain(switch)
     }
 
     /// The number as an integer, if that is exact. Members write whole numbers as either type.

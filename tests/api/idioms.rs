@@ -36,7 +36,8 @@ fn each_number_type_reads_back_exactly() {
     }
     assert_eq!([stored(&node, 5), stored(&node, 0.1)], [Value::Int(5), Value::Double(0.1)]);
     assert_eq!(u64::try_from(Value::Double(1e19)), Ok(10_000_000_000_000_000_000));
-    for inexact in [Value::Double(0.1), Value::Double(1e300), Value::Int((1 << 24) + 1)] {
+    assert_eq!(f32::try_from(Value::Double(0.1)), Ok(0.1));
+    for inexact in [Value::Double(1e-300), Value::Double(1e300), Value::Int((1 << 24) + 1)] {
         assert_eq!(f32::try_from(inexact).unwrap_err().kind(), ErrorKind::WrongType);
     }
 }

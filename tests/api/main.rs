@@ -32,6 +32,7 @@ mod shared;
 mod shared_file;
 mod test_cut;
 mod trace;
+mod typed;
 mod version;
 mod views;
 mod waits;

@@ -4,6 +4,7 @@
 #include "cluster_gossip/protobuf.hpp"
 
 #include <atomic>
+#include <mutex>
 #include <thread>
 
 #include <sys/wait.h>
@@ -816,10 +817,49 @@ TEST(messages_are_read_as_their_type) {
     const auto state = cg::try_get_state<order>(node, "order");
     CHECK(state && state->at("messages").content == "seven");
     CHECK(node.try_set("order", "text"));
-    const auto wrong = cg::try_get_state<order>(node, "order");
+    CHECK(cg::try_get_state<order>(node, "order")->empty());
+    const auto wrong = cg::try_unpack<order>((*node.try_get("order"))[0]);
     CHECK_STATUS(wrong.status(), GOSSIP_ERR_WRONG_TYPE);
     CHECK(wrong.error().message().find("google.protobuf.StringValue, not shop.Order") !=
           std::string_view::npos);
+}
+
+TEST(shared_reader_converts_or_keeps_its_last_good_value) {
+    OPEN(node, "typed");
+    CHECK(node.try_share("switch", 0) && !*node.try_shared_value("switch", true));
+    CHECK(node.try_share("switch", "flase") && !*node.try_shared_value("switch", true));
+    CHECK(node.try_share("rate", 0.1) && *node.try_shared_value("rate", 0.5F) < 0.11F);
+    CHECK(node.try_share("order", cg::pack(order{"seven"})));
+    CHECK(cg::try_shared_message<order>(node, "order")->content == "seven");
+    CHECK(node.try_share("order", cg::pack(order{"wrong"})));
+    CHECK(cg::try_shared_message<order>(node, "order")->content == "seven");
+}
+
+TEST(typed_callbacks_get_only_messages_of_their_type) {
+    std::mutex lock;
+    std::string calls;
+    const auto record = [&](const char *step) {
+        return [&, step](const std::string &name, const order &message) {
+            const std::lock_guard<std::mutex> held(lock);
+            calls += step + name + "=" + message.content;
+        };
+    };
+    const auto are = [&](const char *expected) {
+        const std::lock_guard<std::mutex> held(lock);
+        return calls == expected;
+    };
+    OPEN(node, "a");
+    const cg::message_handlers<order> handlers{record("+"), record("~"), record("-")};
+    const auto entries = cg::try_on_state(node, "k", handlers);
+    const auto shared = cg::try_on_shared(node, "", handlers);
+    CHECK(entries && shared && node.try_set("k", cg::pack(order{"1"})));
+    CHECK(UNTIL(are("+a=1")));
+    CHECK(node.try_set("k", "text"));
+    CHECK(UNTIL(are("+a=1-a=1")));
+    CHECK(node.try_share("k", cg::pack(order{"2"})));
+    CHECK(UNTIL(are("+a=1-a=1+k=2")));
+    CHECK(node.try_share("k", "text") && node.try_share("k", cg::pack(order{"3"})));
+    CHECK(UNTIL(are("+a=1-a=1+k=2~k=3")));
 }
 
 #if CLUSTER_GOSSIP_EXCEPTIONS
@@ -983,6 +1023,8 @@ int main() {
     RUN(view_is_current_at_once_and_has_only_what_it_lists);
     RUN(view_handlers_can_be_unsubscribed);
     RUN(messages_are_read_as_their_type);
+    RUN(shared_reader_converts_or_keeps_its_last_good_value);
+    RUN(typed_callbacks_get_only_messages_of_their_type);
 #if CLUSTER_GOSSIP_EXCEPTIONS
     RUN(throwing_forms_throw_the_same_errors);
     RUN(an_exception_in_a_view_goes_to_its_handler);

@@ -122,6 +122,7 @@ static inline void never_called(void *user, const gossip_event *event) { (void)u
     X(gossip_shared_bool, OUT_NUMBER(int32_t, gossip_shared_bool(it, "k", 1, &out)))               \
     X(gossip_shared_int, OUT_NUMBER(int64_t, gossip_shared_int(it, "k", 1, &out)))                 \
     X(gossip_shared_double, OUT_NUMBER(double, gossip_shared_double(it, "k", 1, &out)))            \
+    X(gossip_reject, return gossip_reject(it, "a", "k", 1, 0, "x", 1))                             \
     X(gossip_shared_reject, return gossip_shared_reject(it, "k", 1, 0, "x", 1))                    \
     X(gossip_wait_saved, return gossip_wait_saved(it, 0, NULL, 0))                                 \
     X(gossip_leave, return gossip_leave(it, 0))                                                    \

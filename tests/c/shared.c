@@ -171,6 +171,7 @@ TEST(default_waits_for_the_sync_and_has_no_ttl) {
 TEST(one_call_reads_a_flag_or_keeps_the_default) {
     const gossip_node node = open_with("a", "log_level=error");
     const uint8_t on = 1;
+    const int64_t zero = 0;
     const int64_t seven = 7;
     int32_t flag = 0;
     int64_t limit = 3;
@@ -186,6 +187,14 @@ TEST(one_call_reads_a_flag_or_keeps_the_default) {
     CHECK_OK(gossip_shared_int(node, "n", GOSSIP_NUL, &limit));
     CHECK_OK(gossip_shared_double(node, "n", GOSSIP_NUL, &share_of_users));
     CHECK(limit == 7 && share_of_users > 6.9 && share_of_users < 7.1);
+    CHECK_OK(gossip_share_plain(node, "flag", 4, GOSSIP_VALUE_INT, &zero, 8, 0, 0, NULL, NULL, 0));
+    CHECK_OK(gossip_shared_bool(node, "flag", GOSSIP_NUL, &flag));
+    CHECK_EQ(flag, 0);
+    // 7 is no boolean, so the last good value beats the default.
+    CHECK_OK(gossip_share_plain(node, "flag", 4, GOSSIP_VALUE_INT, &seven, 8, 0, 0, NULL, NULL, 0));
+    flag = 1;
+    CHECK_OK(gossip_shared_bool(node, "flag", GOSSIP_NUL, &flag));
+    CHECK_EQ(flag, 0);
     CHECK_STATUS(gossip_shared_bool(node, "", 0, &flag), GOSSIP_ERR_INVALID_KEY);
     CHECK_STATUS(gossip_shared_bool(node, "flag", 4, NULL), GOSSIP_ERR_INVALID_ARGUMENT);
     CHECK_OK(gossip_close(node));

@@ -361,7 +361,8 @@ def test_flag_of_another_type_is_off_and_logged(service: Service, capfd) -> None
         operator.wait_synced(LIMIT_SECONDS)
         endpoints = until("the service is registered", operator.service("prices").endpoints)
         assert endpoints == [service.serving[0].url]
-        for value, cents in (True, 90), ("ture", 100):
+        # The typo leaves the last good value in effect.
+        for value, cents in (True, 90), (0, 100), ("ture", 100):
             operator.share("flags/sale", value)
             service.until_all("/prices/tea", {"cents": cents})
         service.until_all("/flags", {"sale": False})

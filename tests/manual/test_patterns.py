@@ -203,8 +203,8 @@ def test_flag_outlives_its_writer(open_node: Open) -> None:
     assert not is_on("other")
     node.share("flags/other", "true")
     assert is_on("other")
-    node.share("flags/other", "ture")
-    assert not is_on("other")
+    node.share("flags/other", "flase")
+    assert is_on("other")
     assert node.metrics()["shared_values_rejected"] == 1
 
 

@@ -220,6 +220,8 @@ fn header_constants_match_library() {
     put("GOSSIP_JOB_NO_RETRY", ffi::leader_job::GOSSIP_JOB_NO_RETRY.into());
     put("GOSSIP_JOIN_TIMEOUT_MS", ffi::node::GOSSIP_JOIN_TIMEOUT_MS.into());
     put("GOSSIP_GET_PARSED", ffi::state::GOSSIP_GET_PARSED.into());
+    put("GOSSIP_GET_TYPED", ffi::state::GOSSIP_GET_TYPED.into());
+    put("GOSSIP_GET_FALLBACKS", ffi::state::GOSSIP_GET_FALLBACKS.into());
     put("GOSSIP_SERVICE_CHECKED", ffi::services::GOSSIP_SERVICE_CHECKED.into());
     put("GOSSIP_SERVICE_NO_PROBE", ffi::services::GOSSIP_SERVICE_NO_PROBE.into());
     put("GOSSIP_CHECK_INTERVAL_MS", ffi::services::GOSSIP_CHECK_INTERVAL_MS.into());

@@ -529,6 +529,17 @@ gossip_get(gossip_node node, const c_string &member, std::string_view key, std::
     return cluster_gossip::entries(c_out);
 }
 
+/// Reports that you ignore a member's entry, because it has the wrong type or cannot be parsed.
+inline result<void>
+gossip_reject(gossip_node node, const c_string &member, std::string_view key, std::uint64_t seq,
+        std::string_view expected) {
+    if (!member.is_valid()) return member.refusal("the member's id");
+    const auto status = CLUSTER_GOSSIP_C(gossip_reject)(node, member.get(), data(key),
+        length(key), seq, data(expected), length(expected));
+    if (status != GOSSIP_OK) return last_error(status);
+    return {};
+}
+
 /// Reads one of this node's own entries.
 inline result<cluster_gossip::entries>
 gossip_get_own(gossip_node node, std::string_view key) {

@@ -73,6 +73,7 @@
     X(gossip_delete) \
     X(gossip_delete_seq) \
     X(gossip_get) \
+    X(gossip_reject) \
     X(gossip_get_own) \
     X(gossip_entries_len) \
     X(gossip_entries_at) \

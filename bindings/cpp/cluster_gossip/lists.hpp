@@ -85,9 +85,9 @@ public:
         if (gossip_entry_double(raw_, &out) != GOSSIP_OK) return std::nullopt;
         return out;
     }
-    /// Reads the value as a T: bool, std::string_view, double, or an integer type. A number can be
-    /// read as each of these types that holds it exactly. GOSSIP_ERR_WRONG_TYPE for other values;
-    /// the error names the value.
+    /// Reads the value as a T: bool, std::string_view, float, double, or an integer type. A number
+    /// can be read as each of these types that holds it exactly, and a double as the nearest float.
+    /// GOSSIP_ERR_WRONG_TYPE for other values; the error names the value.
     template <class T>
     result<T> try_as() const {
         if constexpr (std::is_same_v<T, bool>) {
@@ -100,9 +100,13 @@ public:
                     return static_cast<T>(*found);
         } else if constexpr (std::is_same_v<T, double>) {
             if (const auto found = number()) return *found;
+        } else if constexpr (std::is_same_v<T, float>) {
+            const auto found = number();
+            if (found && detail::fits_float(*found, kind() == value_kind::number))
+                return static_cast<float>(*found);
         } else {
             static_assert(std::is_same_v<T, std::string_view>,
-                          "the requested type must be bool, text, double or an integer");
+                          "the requested type must be bool, text, float, double or an integer");
             if (const auto found = text()) return *found;
         }
         return error(GOSSIP_ERR_WRONG_TYPE, "the entry \"" + std::string(key()) + "\" holds " +

@@ -8,6 +8,35 @@
 namespace cluster_gossip {
 inline namespace CLUSTER_GOSSIP_FORM {
 
+namespace detail {
+
+/// Reads a shared value with `convert`, which returns a result, by the rules of try_shared_value.
+template <class T, class F>
+result<T> read_shared(gossip_node node, std::string_view key, T fallback, std::string_view expected,
+                      F convert) {
+    const auto found = c::gossip_get(node, std::nullopt, key, GOSSIP_GET_SHARED | GOSSIP_GET_TYPED);
+    if (!found && found.status() != GOSSIP_ERR_NOT_READY) return found.error();
+    if (!found || found->empty()) return fallback;
+    if (auto typed = convert((*found)[0])) return T(std::move(*typed));
+    const auto seq = (*found)[0].sequence_number();
+    const auto reject = [&] {
+        static_cast<void>(c::gossip_shared_reject(node, key, seq, expected));
+    };
+    const auto others =
+        c::gossip_get(node, std::nullopt, key, GOSSIP_GET_SHARED | GOSSIP_GET_FALLBACKS);
+    if (!others) return others.error();
+    for (const auto other : *others) {
+        auto typed = convert(other);
+        if (!typed) continue;
+        if (other.sequence_number() != seq) reject();
+        return T(std::move(*typed));
+    }
+    reject();
+    return fallback;
+}
+
+}  // namespace detail
+
 /// Members whose entries or records a call reads.
 enum class members_of : std::uint32_t {
     present = 0,                      ///< alive or suspect
@@ -120,29 +149,21 @@ public:
     result<maybe_entry> try_get_shared(std::string_view key) const {
         return detail::as<maybe_entry>(read(std::nullopt, key, GOSSIP_GET_SHARED));
     }
-    /// Reads a shared value as the type of `fallback`: bool, an integer type, double, or a string,
-    /// which is returned as std::string. Returns the fallback if there is no value, if the value
-    /// does not fit the type, or if the node is not synced yet. A text that spells a boolean or a
-    /// number fits that type.
+    /// Reads a shared value as the type of `fallback`: bool, an integer type, float, double, or a
+    /// string, which is returned as std::string. Returns the fallback if there is no value, or if
+    /// the node is not synced yet.
+    ///
+    /// A text counts as the boolean or number that it spells, and 0 and 1 count as booleans. A
+    /// value that does not fit the type causes a warning. The call then returns the last value that
+    /// it has read and that fits, or else the fallback.
     template <class V, class T = std::conditional_t<std::is_arithmetic_v<V>, V, std::string>>
     result<T> try_shared_value(std::string_view key, const V &fallback) const {
-        const auto found = try_get_shared(key);
-        if (!found && found.status() != GOSSIP_ERR_NOT_READY) return found.error();
-        if (!found || !*found) return T(fallback);
         using stored = std::conditional_t<std::is_arithmetic_v<T>, T, std::string_view>;
-        const auto typed = (*found)->template try_as<stored>();
-        if (typed) return T(*typed);
-        if ((*found)->text()) {
-            const auto again = read(std::nullopt, key, GOSSIP_GET_SHARED | GOSSIP_GET_PARSED);
-            if (again && !again->empty())
-                if (const auto parsed = (*again)[0].template try_as<stored>()) return T(*parsed);
-        }
         const char *expected = "a string";
         if (std::is_arithmetic_v<T>) expected = "a number that fits its type";
         if (std::is_same_v<T, bool>) expected = "a boolean";
-        const auto seq = (*found)->sequence_number();
-        static_cast<void>(detail::c::gossip_shared_reject(self(), key, seq, expected));
-        return T(fallback);
+        const auto convert = [](const entry &from) { return from.template try_as<stored>(); };
+        return detail::read_shared(self(), key, T(fallback), expected, convert);
     }
     /// Reads the shared values whose keys begin with the prefix, ordered by key.
     result<entries> try_get_shared_prefix(std::string_view prefix) const {

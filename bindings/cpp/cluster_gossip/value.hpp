@@ -3,10 +3,12 @@
 #ifndef CLUSTER_GOSSIP_VALUE_HPP
 #define CLUSTER_GOSSIP_VALUE_HPP
 
+#include <cmath>
 #include <cstddef>
 #include <cstdint>
 #include <cstdio>
 #include <cstring>
+#include <limits>
 #include <string>
 #include <string_view>
 #include <type_traits>
@@ -121,6 +123,15 @@ template <class T>
 constexpr bool fits(std::int64_t number) noexcept {
     return (std::is_signed_v<T> || number >= 0) &&
            static_cast<std::int64_t>(static_cast<T>(number)) == number;
+}
+
+/// Whether a float can hold a number: exactly, or rounded if the number is within its range.
+inline bool fits_float(double number, bool may_round) noexcept {
+    if (!std::isfinite(number)) return true;
+    if (std::fabs(number) > static_cast<double>((std::numeric_limits<float>::max)())) return false;
+    const auto rounded = static_cast<double>(static_cast<float>(number));
+    const auto is_zero = [](double of) { return std::fpclassify(of) == FP_ZERO; };
+    return is_zero(rounded - number) || (may_round && !is_zero(rounded));
 }
 
 /// The value in words, for errors.

@@ -48,7 +48,9 @@ namespace ClusterGossip.Protobuf
         /// <typeparam name="T">The type of the message.</typeparam>
         /// <param name="node">The node.</param>
         /// <param name="key">The key.</param>
-        /// <returns>Messages by member id. Values of another type are left out.</returns>
+        /// <returns>
+        /// Messages by member id. Values of another type are left out, and the node warns.
+        /// </returns>
         /// <exception cref="GossipKeyException">The key is not valid.</exception>
         public static IReadOnlyDictionary<string, T> GetMessages<T>(this Node node, string key)
             where T : class, IMessage<T>, new()
@@ -59,6 +61,10 @@ namespace ClusterGossip.Protobuf
                 if (each.Value.TryUnpack(out T? message))
                 {
                     found[each.Key] = message;
+                }
+                else
+                {
+                    node.Reject(each.Value, new T().Descriptor.FullName);
                 }
             }
             return found;

@@ -30,6 +30,10 @@ namespace ClusterGossip
         private readonly Func<Entry, TKey> name;
         private readonly Converter convert;
 
+        // What the handlers of a typed view have got. They run one at a time, so it needs no lock.
+        private readonly Dictionary<TKey, (Entry Entry, TValue Value)> delivered =
+            new Dictionary<TKey, (Entry Entry, TValue Value)>();
+
         internal GossipView(Func<IEnumerable<Entry>> read, Func<TKey, Entry?> find,
             Func<Entry, TKey> name, Converter convert, ChangeFilter filter)
         {
@@ -40,7 +44,8 @@ namespace ClusterGossip
             Filter = filter;
         }
 
-        internal delegate bool Converter(Entry entry, [MaybeNullWhen(false)] out TValue value);
+        /// <summary>Returns the entry that the value comes from; null if there is none.</summary>
+        internal delegate Entry? Converter(Entry entry, out TValue value);
 
         /// <summary>The subscription of the handlers; null if the view has none.</summary>
         public Subscription? Subscription { get; internal set; }
@@ -69,7 +74,7 @@ namespace ClusterGossip
             Dictionary<TKey, TValue> found = new Dictionary<TKey, TValue>();
             foreach (Entry entry in read())
             {
-                if (convert(entry, out var value))
+                if (convert(entry, out var value) != null)
                 {
                     found[name(entry)] = value;
                 }
@@ -95,7 +100,7 @@ namespace ClusterGossip
             {
                 return false;
             }
-            return entry != null && convert(entry, out value);
+            return entry != null && convert(entry, out value) != null;
         }
 
         /// <inheritdoc/>
@@ -114,6 +119,42 @@ namespace ClusterGossip
         /// <returns>A task that ends when no handler runs any more.</returns>
         public ValueTask DisposeAsync() => Subscription?.DisposeAsync() ?? default;
 #endif
+
+        /// <summary>The change as the handlers get it; null if they get none.</summary>
+        internal Change? Translate(Change change) =>
+            typeof(TValue) == typeof(Entry) ? change : Translate(change, out _, out _);
+
+        /// <summary>Keeps the handlers consistent with the dictionary.</summary>
+        internal Change? Translate(Change change, out TKey key, out TValue value)
+        {
+            (key, value) = (default!, default!);
+            if (change.View == null || !(change.Entry is Entry entry))
+            {
+                return null;
+            }
+            key = name(entry);
+            bool isKnown = delivered.TryGetValue(key, out var last);
+            Entry? used = change.View == ViewChange.Removed ? null : convert(entry, out value);
+            if (used != null)
+            {
+                // A shared value that falls back to the last good version has not changed.
+                bool isSame = isKnown && used.Seq != entry.Seq && used.Seq == last.Entry.Seq;
+                ViewChange step = isKnown ? ViewChange.Changed : ViewChange.Added;
+                delivered[key] = (used, value);
+                return isSame ? null
+                    : used == entry && step == change.View ? change
+                    : new Change(step, used);
+            }
+            if (!isKnown || (Filter.Shared && change.View != ViewChange.Removed))
+            {
+                return null;
+            }
+            delivered.Remove(key);
+            value = last.Value;
+            bool isOriginal = change.View == ViewChange.Removed && entry.Seq == last.Entry.Seq
+                && entry.ValueKind == last.Entry.ValueKind;
+            return isOriginal ? change : new Change(ViewChange.Removed, last.Entry);
+        }
 
         /// <summary>Whether a read has failed because no entry can have that id or key.</summary>
         private static bool IsInvalidName(Exception error) => error is GossipException gossip

@@ -96,7 +96,9 @@ namespace ClusterGossip
             if ((added ?? changed ?? removed) != null)
             {
                 view.Subscription = node.Subscribe(view.Filter, change =>
-                    Handlers.Select(change, added, changed, removed)?.Invoke(change) ?? default);
+                    view.Translate(change) is Change step
+                        ? Handlers.Select(step, added, changed, removed)?.Invoke(step) ?? default
+                        : default);
             }
             return view;
         }
@@ -108,9 +110,14 @@ namespace ClusterGossip
         {
             if ((added ?? changed ?? removed) != null)
             {
-                view.Subscription = node.SubscribeCall(view.Filter,
-                    change => Handlers.Select(change, added, changed, removed)?.Invoke(change),
-                    added, changed, removed);
+                void Call(Change change)
+                {
+                    if (view.Translate(change) is Change step)
+                    {
+                        Handlers.Select(step, added, changed, removed)?.Invoke(step);
+                    }
+                }
+                view.Subscription = node.SubscribeCall(view.Filter, Call, added, changed, removed);
             }
             return view;
         }

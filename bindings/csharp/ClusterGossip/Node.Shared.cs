@@ -82,33 +82,25 @@ namespace ClusterGossip
 
         /// <summary>
         /// Reads a shared value as in <see cref="Entry.As{T}"/>. Returns the default if there is no
-        /// value, if the value does not fit the type, or if the node is not synced yet. Text
-        /// that spells a boolean or a number fits those types.
+        /// value, or if the node is not synced yet.
         /// </summary>
+        /// <remarks>
+        /// Text counts as the boolean or number that it spells, and 0 and 1 count as booleans. A
+        /// value that does not fit the type causes a warning. The call then returns the last value
+        /// that it has read and that fits, or else the default.
+        /// </remarks>
         /// <exception cref="NotSupportedException">The type is not registered.</exception>
         /// <exception cref="GossipKeyException">The key is not valid.</exception>
         public T SharedValue<T>(string key, T defaultValue)
         {
             Codecs.CheckCanRead(typeof(T));
-            int status = TryCalls.gossip_get(this, null, key, Constants.GetShared, out var found);
+            const uint Typed = Constants.GetShared | Constants.GetTyped;
+            int status = TryCalls.gossip_get(this, null, key, Typed, out var found);
             Errors.Check(status == (int)GossipStatus.NotReady ? 0 : status);
-            if (found?.Count != 1)
-            {
-                return defaultValue;
-            }
-            if (found[0].TryAs(out T value))
-            {
-                return value;
-            }
-            const uint Parsed = Constants.GetShared | Constants.GetParsed;
-            if (found[0].Value is string
-                && TryCalls.gossip_get(this, null, key, Parsed, out var parsed) == 0
-                && parsed.Count == 1 && parsed[0].TryAs(out T spelled))
-            {
-                return spelled;
-            }
-            _ = TryCalls.gossip_shared_reject(this, key, found[0].Seq, typeof(T).Name);
-            return defaultValue;
+            return found?.Count == 1
+                && (found[0].TryAs(out T value) || AsSharedValue(found[0], out value) != null)
+                ? value
+                : defaultValue;
         }
 
         /// <summary>Reads the shared values whose keys begin with a prefix, in order.</summary>
@@ -128,17 +120,43 @@ namespace ClusterGossip
             Func<Change, Task>? removed = null) =>
             SharedView<Entry>(prefix, AsEntry, ViewHandler(added, changed, removed));
 
-        /// <summary>Like <see cref="ViewPrefix{T}"/>, for shared values, by their keys.</summary>
+        /// <summary>
+        /// Like <see cref="ViewPrefix{T}"/>, for shared values, by their keys. It converts values
+        /// and keeps the last good value as <see cref="SharedValue{T}"/> does.
+        /// </summary>
         public GossipView<string, T> ViewShared<T>(string prefix = "",
             Func<Change, Task>? added = null, Func<Change, Task>? changed = null,
             Func<Change, Task>? removed = null)
         {
             Codecs.CheckCanRead(typeof(T));
-            return SharedView<T>(prefix, AsValue, ViewHandler(added, changed, removed));
+            return SharedView<T>(prefix, AsSharedValue, ViewHandler(added, changed, removed));
         }
 
         private static ChangeFilter SharedFilter(string prefix) =>
             new ChangeFilter { Prefix = prefix, Shared = true, View = true };
+
+        /// <summary>Returns the entry or its first fallback that fits the type, if any.</summary>
+        private Entry? AsSharedValue<T>(Entry entry, out T value)
+        {
+            // This read also makes the library remember the version as a later fallback.
+            const uint Fallbacks = Constants.GetShared | Constants.GetFallbacks;
+            _ = TryCalls.gossip_get(this, null, entry.Key, Fallbacks, out var fallbacks);
+            value = default!;
+            Entry? used = null;
+            foreach (Entry each in new[] { entry }.Concat(fallbacks ?? Enumerable.Empty<Entry>()))
+            {
+                if (each.TryAs(out value!))
+                {
+                    used = each;
+                    break;
+                }
+            }
+            if (used?.Seq != entry.Seq)
+            {
+                _ = TryCalls.gossip_shared_reject(this, entry.Key, entry.Seq, typeof(T).Name);
+            }
+            return used;
+        }
 
         private GossipView<string, T> SharedView<T>(string prefix,
             GossipView<string, T>.Converter convert, Func<Change, Task>? handler)
@@ -148,14 +166,11 @@ namespace ClusterGossip
             // Checks the prefix. A read would fail until the node is synced.
             Changes(filter).Dispose();
             filter.View = true;
-            return new GossipView<string, T>(() => SharedEntries(prefix),
+            return WithHandler(handler, new GossipView<string, T>(() => SharedEntries(prefix),
                 key => key?.StartsWith(prefix, StringComparison.Ordinal) == false
                     ? null
                     : GetShared(key!),
-                entry => entry.Key, convert, filter)
-            {
-                Subscription = handler == null ? null : Subscribe(filter, handler),
-            };
+                entry => entry.Key, convert, filter));
         }
     }
 }

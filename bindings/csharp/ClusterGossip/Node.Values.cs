@@ -54,7 +54,7 @@ namespace ClusterGossip
 
         /// <summary>
         /// Reads the values of all present members under a key. Values that cannot be read as the
-        /// type are left out.
+        /// type are left out, and the node warns.
         /// </summary>
         /// <typeparam name="T">The type, as for <see cref="Entry.As{T}"/>.</typeparam>
         /// <param name="key">The key.</param>
@@ -67,12 +67,25 @@ namespace ClusterGossip
             Dictionary<string, T> found = new Dictionary<string, T>(StringComparer.Ordinal);
             foreach (Entry entry in Read(null, key, 0))
             {
-                if (entry.TryAs(out T value))
+                if (AsValue(entry, out T value) != null)
                 {
                     found[entry.Member] = value;
                 }
             }
             return found;
+        }
+
+        /// <summary>
+        /// Reports that you ignore a member's entry, because it has the wrong type or cannot be
+        /// parsed. The node warns once per key and type, so you can call this on every read.
+        /// </summary>
+        /// <param name="entry">The entry.</param>
+        /// <param name="expected">Completes "the application expects".</param>
+        public void Reject(Entry entry, string expected)
+        {
+            _ = entry ?? throw new ArgumentNullException(nameof(entry));
+            // Fails only if the node was closed meanwhile.
+            _ = TryCalls.gossip_reject(this, entry.Member, entry.Key, entry.Seq, expected);
         }
 
         /// <summary>Reads the value of one present member under a key.</summary>
@@ -91,7 +104,7 @@ namespace ClusterGossip
             Entry? entry = Get(member, key);
             if (entry != null)
             {
-                return entry.TryAs(out value);
+                return AsValue(entry, out value) != null;
             }
             value = default!;
             return false;

@@ -1,5 +1,4 @@
 using System;
-using System.Diagnostics.CodeAnalysis;
 using System.Threading.Tasks;
 
 namespace ClusterGossip
@@ -32,8 +31,10 @@ namespace ClusterGossip
             KeyView<Entry>(key, AsEntry, ViewHandler(added, changed, removed));
 
         /// <summary>
-        /// Like <see cref="View"/>, with the values as a type. The dictionary leaves out values
-        /// that cannot be read as the type. The handlers get those too.
+        /// Like <see cref="View"/>, with the values as a type. The dictionary and the handlers
+        /// leave out values that cannot be read as the type, and the node warns. If such a value
+        /// replaces a member's good value, that value is reported as removed.
+        /// <see cref="GossipTypedViewExtensions"/> has the forms for typed handlers.
         /// </summary>
         /// <typeparam name="T">The type, as for <see cref="Entry.As{T}"/>.</typeparam>
         /// <inheritdoc cref="View"/>
@@ -74,14 +75,7 @@ namespace ClusterGossip
             return PrefixView<T>(prefix, AsValue, ViewHandler(added, changed, removed));
         }
 
-        private static bool AsEntry(Entry entry, out Entry value)
-        {
-            value = entry;
-            return true;
-        }
-
-        private static bool AsValue<T>(Entry entry, [MaybeNullWhen(false)] out T value) =>
-            entry.TryAs(out value);
+        private static Entry AsEntry(Entry entry, out Entry value) => value = entry;
 
         private static bool IsReserved(string key) =>
             key.StartsWith("cluster:", StringComparison.Ordinal);
@@ -97,17 +91,36 @@ namespace ClusterGossip
                 ?? Task.CompletedTask;
         }
 
+        private Entry? AsValue<T>(Entry entry, out T value)
+        {
+            if (entry.TryAs(out value!))
+            {
+                return entry;
+            }
+            Reject(entry, typeof(T).Name);
+            return null;
+        }
+
+        private GossipView<TKey, T> WithHandler<TKey, T>(
+            Func<Change, Task>? handler, GossipView<TKey, T> view)
+            where TKey : notnull
+        {
+            if (handler != null)
+            {
+                view.Subscription = Subscribe(view.Filter, change =>
+                    view.Translate(change) is Change step ? handler(step) : Task.CompletedTask);
+            }
+            return view;
+        }
+
         private GossipView<string, T> KeyView<T>(string key,
             GossipView<string, T>.Converter convert, Func<Change, Task>? handler)
         {
             // A filter would take null for all keys; a read refuses it.
             _ = Read(null, key, 0);
             ChangeFilter filter = new ChangeFilter { Key = key, View = true };
-            return new GossipView<string, T>(() => Read(null, key, 0), member => Get(member, key),
-                entry => entry.Member, convert, filter)
-            {
-                Subscription = handler == null ? null : Subscribe(filter, handler),
-            };
+            return WithHandler(handler, new GossipView<string, T>(() => Read(null, key, 0),
+                member => Get(member, key), entry => entry.Member, convert, filter));
         }
 
         private GossipView<(string Member, string Key), T> PrefixView<T>(string prefix,
@@ -124,11 +137,8 @@ namespace ClusterGossip
             // A prefix that is not valid must fail here, and not at some later access.
             _ = Entries(prefix);
             ChangeFilter filter = new ChangeFilter { Prefix = prefix, View = true };
-            return new GossipView<(string Member, string Key), T>(() => Entries(prefix), Find,
-                entry => (entry.Member, entry.Key), convert, filter)
-            {
-                Subscription = handler == null ? null : Subscribe(filter, handler),
-            };
+            return WithHandler(handler, new GossipView<(string Member, string Key), T>(
+                () => Entries(prefix), Find, entry => (entry.Member, entry.Key), convert, filter));
         }
     }
 }

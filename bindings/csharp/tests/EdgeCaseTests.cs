@@ -26,6 +26,19 @@ namespace ClusterGossip.Tests
             }
         }
 
+        public void SharedValueConvertsOrKeepsTheLastGoodValue()
+        {
+            Node node = Open();
+            node.WaitSynced(Patience);
+            node.Share("rate", 0.1);
+            Check.Equal(0.1f, node.SharedValue("rate", 0.5f));
+            foreach (object value in new object[] { 0, "0", "flase" })
+            {
+                node.Share("switch", value);
+                Check.Equal(false, node.SharedValue("switch", true));
+            }
+        }
+
         public void SharedValueFallsBackToTheDefault()
         {
             Node node = Open();

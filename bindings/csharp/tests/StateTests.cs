@@ -115,7 +115,7 @@ namespace ClusterGossip.Tests
             Check.True(!node.GetOwn("large").TryAs(out exact), "not into a double");
             node.Set("large", long.MaxValue);
             Check.True(!node.GetOwn("large").TryAs(out exact), "not into a double");
-            node.Set("large", 0.1);
+            node.Set("large", 1e300);
             Check.True(!node.GetOwn("large").TryAs(out narrow), "not into a float");
         }
 

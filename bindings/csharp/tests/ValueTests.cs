@@ -94,7 +94,7 @@ namespace ClusterGossip.Tests
             Refused<DateTimeOffset>("1.5");
             Refused<int[]>(new List<double> { 0.5 });
             Refused<int[]>(new int?[] { null });
-            Refused<float[]>(new List<double> { 0.123456789012 });
+            Refused<float[]>(new List<double> { 1e300 });
             Refused<List<string>>(new List<int> { 1 });
             Refused<Dictionary<string, int>>(new List<int> { 1 });
         }

@@ -1,6 +1,8 @@
 using System;
+using System.Collections.Concurrent;
 using System.Collections.Generic;
 using System.Linq;
+using System.Threading.Tasks;
 
 namespace ClusterGossip.Tests
 {
@@ -58,6 +60,51 @@ namespace ClusterGossip.Tests
             Check.Equal(false, node.ViewPrefix("").ContainsKey((node.Id, "cluster:banned")));
             Check.Equal(true, node.ViewPrefix("cluster:").ContainsKey((node.Id, "cluster:banned")));
         }
+
+        public void HandlersOfATypedViewGetOnlyValuesOfItsType()
+        {
+            Node node = Open();
+            using Changes warnings = node.Changes(new ChangeFilter { Kinds = ChangeKind.Warning });
+            using var typed = new BlockingCollection<string>();
+            using var untyped = new BlockingCollection<string>();
+            void Record(Change change) => untyped.Add(change.View + " " + change.Value);
+            node.Set("load", "high");
+            using var first = node.View<int>("load",
+                added: (member, load) => typed.Add("Added " + load),
+                changed: (member, load) => typed.Add("Changed " + load),
+                removed: (member, load) => typed.Add("Removed " + load));
+            using var second = node.View<int>("load", Record, Record, Record);
+            Check.Contains("it is a string", warnings.Next().Text);
+            foreach ((object value, string call) in new (object, string)[]
+                { (1, "Added 1"), (2, "Changed 2"), ("high", "Removed 2"), (3, "Added 3") })
+            {
+                node.SetValue("load", value);
+                Check.Equal((call, call), (Take(typed), Take(untyped)));
+            }
+        }
+
+        public void TypedSharedViewConvertsAndKeepsTheLastGoodValue()
+        {
+            Node node = Open();
+            node.WaitSynced(Patience);
+            using Changes warnings = node.Changes(new ChangeFilter { Kinds = ChangeKind.Warning });
+            using var calls = new BlockingCollection<string>();
+            Task Record(string step, bool isOn) => Task.Run(() => calls.Add(step + " " + isOn));
+            using var view = node.ViewShared<bool>(
+                added: async (key, isOn) => await Record("Added", isOn),
+                changed: (key, isOn) => Record("Changed", isOn),
+                removed: (key, isOn) => Record("Removed", isOn));
+            node.Share("switch", 0);
+            Check.Equal("Added False", Take(calls));
+            node.Share("switch", "flase");
+            Check.Contains("is ignored", warnings.Next().Text);
+            Check.Equal(false, view["switch"]);
+            node.Unshare("switch");
+            Check.Equal("Removed False", Take(calls));
+        }
+
+        private static string Take(BlockingCollection<string> calls) =>
+            calls.TryTake(out string call, Patience) ? call : "no call";
 
         public void DisposeEndsTheHandlers()
         {

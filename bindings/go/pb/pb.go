@@ -89,20 +89,32 @@ func Set(node *clustergossip.Node, key string, message proto.Message,
 }
 
 // Get returns the messages of all present members under a key, by member id. It leaves out values
-// that have another type or cannot be decoded; Node.Get returns them.
+// that have another type or cannot be decoded, and the node warns.
 func Get[T proto.Message](node *clustergossip.Node, key string,
 	options ...clustergossip.ReadOption) (map[string]T, error) {
-	entries, err := node.Get(key, options...)
-	if err != nil {
-		return nil, err
-	}
-	messages := make(map[string]T, len(entries))
-	for member, entry := range entries {
-		if message, err := As[T](entry); err == nil {
-			messages[member] = message
-		}
-	}
-	return messages, nil
+	return decoder[T]().Get(node, key, options...)
+}
+
+// SharedMessage reads a shared value as a message, by the rules of clustergossip.SharedValue.
+func SharedMessage[T proto.Message](node *clustergossip.Node, key string, fallback T) (T, error) {
+	return decoder[T]().Shared(node, key, fallback)
+}
+
+// OnState reports the changes of [Get], like clustergossip.Decoder.OnState.
+func OnState[T proto.Message](node *clustergossip.Node, key string,
+	handlers clustergossip.TypedHandlers[T]) (*clustergossip.View[string], error) {
+	return decoder[T]().OnState(node, key, handlers)
+}
+
+// OnShared reports the shared messages under a prefix, like clustergossip.Decoder.OnShared.
+func OnShared[T proto.Message](node *clustergossip.Node, prefix string,
+	handlers clustergossip.TypedHandlers[T]) (*clustergossip.View[string], error) {
+	return decoder[T]().OnShared(node, prefix, handlers)
+}
+
+func decoder[T proto.Message]() clustergossip.Decoder[T] {
+	var none T
+	return clustergossip.Decoder[T]{Name: nameOf(none), Decode: As[T]}
 }
 
 // GetFrom returns one member's message under a key, and whether there is one. It fails with

@@ -13,6 +13,7 @@ export type { Lead, LeaderOptions, Work } from "./leader";
 export { hasValue } from "./messages";
 export type { ListenOptions, Reply, ReplyOf, RequestHandler, RequestOptions, SendOptions, } from "./messages";
 export { Node } from "./node";
+export type { MessageHandlers, MessageType } from "./readers";
 export type { Run, ScheduledJob, ScheduleOptions } from "./schedules";
 export type { HealthCheck, Registration, Service, ServiceOptions } from "./services";
 export { leaveOnSignals } from "./signals";

@@ -2,7 +2,7 @@
 import type { Abortable, Changes } from "./changes";
 import * as k from "./generated/constants";
 import type { Change, Entry } from "./generated/records";
-import { State } from "./state";
+import { Readers } from "./readers";
 import type { ChangeOf, EntryOf, MessageOf } from "./typed";
 import { type Value } from "./values";
 export type ListenOptions = Abortable & Pick<k.SubFlags, "noSelf" | "replies">;
@@ -39,7 +39,7 @@ export type RequestHandler = (request: Change) => Value | void | Promise<Value |
  */
 export declare function hasValue<T extends Value>(value: T | undefined): value is NonNullable<T>;
 /** Direct messages and requests. */
-export declare class Messaging extends State {
+export declare class Messaging extends Readers {
     /**
      * Subscribes to a topic's messages. `member` is the sender, and `gap` reports a loss.
      * A leaving node waits up to `leaveTimeout` for `on` or `for await` to handle the backlog.

@@ -42,7 +42,7 @@ const c = __importStar(require("./generated/calls"));
 const k = __importStar(require("./generated/constants"));
 const listener_1 = require("./listener");
 const options_1 = require("./options");
-const state_1 = require("./state");
+const readers_1 = require("./readers");
 const values_1 = require("./values");
 const wait_1 = require("./wait");
 const SEND_OPTIONS = { to: true, key: true, any: true, noSelf: true, withGrace: true };
@@ -67,7 +67,7 @@ function routingKey({ to, key }) {
 }
 const inTime = (reply) => (0, errors_1.attempt)(() => (reply(), true), "TIMEOUT") ?? false;
 /** Direct messages and requests. */
-class Messaging extends state_1.State {
+class Messaging extends readers_1.Readers {
     listen(topic, options = {}) {
         (0, options_1.checkOptions)("listen", options, { noSelf: true, replies: true, signal: true });
         const flags = k.subFlags(options);

@@ -21,6 +21,7 @@ export type {
   SendOptions,
 } from "./messages";
 export { Node } from "./node";
+export type { MessageHandlers, MessageType } from "./readers";
 export type { Run, ScheduledJob, ScheduleOptions } from "./schedules";
 export type { HealthCheck, Registration, Service, ServiceOptions } from "./services";
 export { leaveOnSignals } from "./signals";

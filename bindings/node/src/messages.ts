@@ -6,7 +6,7 @@ import * as k from "./generated/constants";
 import type { Change, Entry } from "./generated/records";
 import { Listener } from "./listener";
 import { checkOptions } from "./options";
-import { State } from "./state";
+import { Readers } from "./readers";
 import type { ChangeOf, EntryOf, MessageOf } from "./typed";
 import { Any, encode, type Value } from "./values";
 import { wait } from "./wait";
@@ -53,7 +53,7 @@ function routingKey({ to, key }: SendOptions): SendOptions["key"] {
 const inTime = (reply: () => void) => attempt(() => (reply(), true), "TIMEOUT") ?? false;
 
 /** Direct messages and requests. */
-export class Messaging extends State {
+export class Messaging extends Readers {
   /**
    * Subscribes to a topic's messages. `member` is the sender, and `gap` reports a loss.
    * A leaving node waits up to `leaveTimeout` for `on` or `for await` to handle the backlog.

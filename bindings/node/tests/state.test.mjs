@@ -54,11 +54,13 @@ test("sharedValue falls back unless the value has the fallback's type", async (t
     [{ a: 1 }, {}],
   ];
   for (const [value, own] of samples) {
-    node.share("k", value);
+    const key = JSON.stringify(value);
+    node.share(key, value);
     for (const [, fallback] of samples) {
-      assert.deepEqual(node.sharedValue("k", fallback), fallback === own ? value : fallback);
+      assert.deepEqual(node.sharedValue(key, fallback), fallback === own ? value : fallback);
     }
   }
+  node.share("k", { a: 1 });
   assert.equal(node.sharedValue("missing", 1), 1);
   assert.equal(node.sharedValue("missing", null), null);
   assert.deepEqual(node.sharedValue("k", null), { a: 1 });

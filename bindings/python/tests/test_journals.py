@@ -89,7 +89,7 @@ def test_messages_are_read_as_their_type(node: Node) -> None:
     for value, is_type in (("text", "google.protobuf.StringValue"), (b"", "plain bytes")):
         node.set("order", value)
         with pytest.raises(cg.WrongTypeError, match=f"{is_type}, not shop.Order"):
-            protobuf.get_state(node, "order", Order)
+            protobuf.unpack(node.get("order")[node.id], Order)
 
 
 def test_set_accepts_messages_and_readers_can_skip_other_types(node: Node) -> None:
@@ -109,7 +109,7 @@ def test_typed_readers_look_inside_a_nested_any(node: Node) -> None:
     for other in (b"\x0a\x0cx/shop.Other", b"\x0a\x0cx/"):
         node.set("order", cg.Any(url, other))
         with pytest.raises(cg.WrongTypeError, match="google.protobuf.Any, not shop.Order"):
-            protobuf.get_state(node, "order", Order)
+            protobuf.get_state(node, "order", Order, skip_invalid=False)
 
 
 def test_any_with_the_type_of_json_must_be_json(node: Node) -> None:

@@ -111,7 +111,7 @@ def test_shared_value_reads_an_enum(node: Node) -> None:
     assert node.shared_value("status", HTTPStatus.OK) is HTTPStatus.GONE
     for unknown in (7, "text"):
         node.share("status", unknown)
-        assert node.shared_value("status", HTTPStatus.OK) is HTTPStatus.OK
+        assert node.shared_value("status", HTTPStatus.OK) is HTTPStatus.GONE
 
 
 def test_shared_value_has_the_type_of_its_default(node: Node) -> None:

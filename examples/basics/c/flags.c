@@ -3,7 +3,7 @@
 
 static void show(void *user, const gossip_event *event) {
     const struct service *service = user;
-    int32_t on = 0; /* the default, if the flag is missing or is not a boolean */
+    int32_t on = 0; /* the default, if the flag is missing */
     if (!gossip_event_entry(event)) return;
     gossip_shared_bool(service->node, "flags/checkout", GOSSIP_NUL, &on); /* a local read */
     printf("checkout is %s\n", on ? "on" : "off");

@@ -8,7 +8,7 @@ int main() {
         node.share_default("flags/checkout", false);  // never overwrites an operator's change
         cg::view_handlers handlers;
         handlers.added = handlers.changed = handlers.removed = [&node](const cg::event &) {
-            // A local read. It returns the default if the flag is missing or is not a boolean.
+            // A local read. It returns the default if the flag is missing.
             const bool is_on = node.shared_value("flags/checkout", false);
             std::cout << (is_on ? "checkout is on\n" : "checkout is off\n");
         };

@@ -15,7 +15,7 @@ internal static class FlagsExample
 
         void Show(Change change)
         {
-            // A local read. It returns the default if the flag is missing or is not a boolean.
+            // A local read. It returns the default if the flag is missing.
             bool isOn = node.SharedValue("flags/checkout", false);
             Console.WriteLine(isOn ? "checkout is on" : "checkout is off");
         }

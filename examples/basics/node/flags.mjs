@@ -6,7 +6,7 @@ const node = await join("default");
 node.shareDefault("flags/checkout", false); // never overwrites an operator's change
 
 node.view({ prefix: "flags/", shared: true }).on(() => {
-  // A local read. It returns the default if the flag is missing or is not a boolean.
+  // A local read. It returns the default if the flag is missing.
   const isOn = node.sharedValue("flags/checkout", false);
   console.log("checkout is", isOn ? "on" : "off");
 });

@@ -7,7 +7,7 @@ from cluster_gossip import Change, join
 
 
 def show(_change: Change) -> None:
-    # A local read. It returns the default if the flag is missing or is not a boolean.
+    # A local read. It returns the default if the flag is missing.
     is_on = node.shared_value("flags/checkout", default=False)
     print("checkout is", "on" if is_on else "off", flush=True)
 

@@ -5,7 +5,7 @@ mod service;
 use cluster_gossip::Node;
 
 fn show(node: &Node) {
-    // A local read. It returns the default if the flag is missing or is not a boolean.
+    // A local read. It returns the default if the flag is missing.
     match node.shared_value("flags/checkout", false) {
         Ok(true) => println!("checkout is on"),
         Ok(false) => println!("checkout is off"),

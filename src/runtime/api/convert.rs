@@ -1,4 +1,5 @@
-//! Conversions between [`Value`] and the types of Rust. Each is exact, or fails.
+//! Conversions between [`Value`] and the types of Rust. Each is exact, or fails, except that an
+//! `f32` rounds a floating-point number.
 
 use std::borrow::Cow;
 use std::rc::Rc;
@@ -73,8 +74,12 @@ fn whole(value: &Value) -> Option<i128> {
     }
 }
 
-fn single(double: f64) -> Option<f32> {
-    Some(double as f32).filter(|single| f64::from(*single) == double || double.is_nan())
+/// The nearest `f32` to a floating-point number within its range. An integer must fit exactly.
+fn single(value: &Value) -> Option<f32> {
+    let double = value.as_double()?;
+    let single = double as f32;
+    let is_rounded = matches!(value, Value::Double(_)) && single.is_finite() && single != 0.0;
+    (is_rounded || f64::from(single) == double || double.is_nan()).then_some(single)
 }
 
 macro_rules! try_into {
@@ -100,7 +105,7 @@ try_into! {
     i64, i32, i16, i8, isize, u128, u64, u32, u16, u8, usize
         => |v| whole(v).and_then(|number| number.try_into().ok());
     f64 => |v| v.as_double();
-    f32 => |v| v.as_double().and_then(single);
+    f32 => |v| single(v);
     bool => |v| v.as_bool();
     char => |v| v.as_text().and_then(|text| text.parse().ok());
     String => |v| v.as_text().map(str::to_owned);

@@ -1,6 +1,7 @@
 //! Messages of `prost` as values of entries.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use prost::{Message, Name};
 use prost_types::Any;
@@ -8,7 +9,10 @@ use prost_types::Any;
 use crate::error::{Error, Result, Status, shown};
 use crate::runtime::api::entry::Entry;
 use crate::runtime::api::node::Node;
+use crate::runtime::api::rejection;
+use crate::runtime::api::subscription::Subscription;
 use crate::runtime::api::value::Value;
+use crate::runtime::api::view::{View, ViewChange};
 use crate::wire::value;
 
 /// Part of a type URL before the full name of the message.
@@ -74,13 +78,74 @@ impl Entry {
 }
 
 impl Node {
-    /// Messages of all present members under a key, by member id. Needs the feature `messages`.
+    /// Messages of all present members under a key, by member id. A value of another type is
+    /// omitted, and the node warns. Needs the feature `messages`.
     ///
     /// # Errors
-    /// Those of [`Entry::to_message`], if a member has set another type; those of [`Node::get`].
+    /// Those of [`Node::get`].
     pub fn get_state<M: Message + Name + Default>(&self, key: &str) -> Result<BTreeMap<String, M>> {
-        let entries = self.get(key)?;
-        entries.iter().map(|entry| Ok((entry.member().to_owned(), entry.to_message()?))).collect()
+        self.get_decoded(key, &M::full_name(), Entry::to_message)
+    }
+
+    /// [`Node::shared_value`] for a message. Needs the feature `messages`.
+    ///
+    /// # Errors
+    /// Those of [`Node::shared_value`].
+    pub fn shared_message<M: Message + Name + Default>(&self, key: &str, default: M) -> Result<M> {
+        Ok(self
+            .shared_as(key, &M::full_name(), |entry| entry.to_message().ok())?
+            .unwrap_or(default))
+    }
+}
+
+impl View {
+    /// Like [`View::on_change`], for the entries that hold an `M`, which the callback also gets.
+    /// Needs the feature `messages`.
+    ///
+    /// A value of another type causes a warning. If it replaces a member's message, that message is
+    /// reported as removed. A shared value keeps its last good message instead.
+    ///
+    /// # Errors
+    /// As [`Node::get`].
+    pub fn on_state<M: Message + Name + Default>(
+        &self,
+        mut callback: impl FnMut(ViewChange, M) + Send + 'static,
+    ) -> Result<Subscription> {
+        let (store, is_shared) = (Arc::downgrade(&self.node.shared().store), self.is_shared);
+        let reject = move |entry: &Entry| {
+            let Some(store) = store.upgrade() else { return };
+            let (key, seq, expected) = (entry.key(), entry.seq(), M::full_name());
+            if is_shared {
+                // Fails only for an invalid key, which no entry has.
+                let _ = rejection::reject_shared(&store, key, seq, &expected);
+            } else {
+                rejection::reject_entry(&store, entry.member(), key, seq, &expected);
+            }
+        };
+        let mut delivered = BTreeMap::new();
+        self.on_change(move |change| {
+            let (ViewChange::Added(entry)
+            | ViewChange::Changed(entry)
+            | ViewChange::Removed(entry)) = &change;
+            let owner = (!is_shared).then(|| entry.member().to_owned());
+            let row = (owner, entry.key().to_owned());
+            if !matches!(change, ViewChange::Removed(_)) {
+                if let Ok(message) = entry.to_message() {
+                    let is_new = delivered.insert(row, entry.clone()).is_none();
+                    let step = if is_new { ViewChange::Added } else { ViewChange::Changed };
+                    return callback(step(entry.clone()), message);
+                }
+                reject(entry);
+                if is_shared {
+                    return;
+                }
+            }
+            if let Some(last) = delivered.remove(&row)
+                && let Ok(message) = last.to_message()
+            {
+                callback(ViewChange::Removed(last), message);
+            }
+        })
     }
 }
 
@@ -119,7 +184,8 @@ mod tests {
             (Value::Message { type_url: "x/shop.Order".into(), bytes: vec![255] }, "malformed"),
         ] {
             node.set("order", value).unwrap();
-            let error = node.get_state::<Order>("order").unwrap_err();
+            assert_eq!(node.get_state::<Order>("order"), Ok(BTreeMap::new()));
+            let error = node.get_own("order").unwrap().unwrap().to_message::<Order>().unwrap_err();
             assert_eq!(error.status(), Status::WrongType);
             let (id, message) = (node.id(), error.to_string());
             assert_eq!(message, format!("\"order\" of {id} is {is}, not shop.Order"));

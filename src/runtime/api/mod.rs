@@ -35,6 +35,7 @@ pub(crate) mod node;
 mod owners;
 mod prometheus;
 pub(in crate::runtime) mod query;
+pub(crate) mod rejection;
 pub(crate) mod report;
 mod roster;
 mod schedules;
@@ -45,6 +46,8 @@ pub(in crate::runtime) mod subscription;
 mod terms;
 pub(in crate::runtime) mod topology;
 mod turn;
+#[cfg(any(feature = "messages", feature = "serde"))]
+mod typed;
 pub(in crate::runtime) mod value;
 mod view;
 pub(crate) mod watch;

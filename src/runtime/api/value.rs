@@ -12,7 +12,8 @@ use crate::wire::value::{Plain, read, try_encode, type_url};
 /// error names the value.
 ///
 /// Integers are stored as `i64`, so `u64`, `usize` and wider types convert with `try_from`. An
-/// `f32` becomes the `f64` with exactly its value: `0.1f32` reads back, but is not `0.1`.
+/// `f32` becomes the `f64` with exactly its value: `0.1f32` reads back, but is not `0.1`. A
+/// floating-point number reads as the nearest `f32`, unless it is beyond that type's range.
 ///
 /// ```
 /// # use cluster_gossip::Value;

@@ -27,10 +27,10 @@ use crate::store::events::Event as RawEvent;
 /// ```
 #[derive(Clone, Debug)]
 pub struct View {
-    node: Node,
+    pub(super) node: Node,
     key: String,
     is_prefix: bool,
-    is_shared: bool,
+    pub(super) is_shared: bool,
 }
 
 /// A change of a [`View`]. For one member and key they come as added, changed, removed.

@@ -479,6 +479,17 @@ namespace ClusterGossip.Interop
             return result;
         }
 
+        /// <summary>
+        /// Reports that you ignore a member's entry, because it has the wrong type or cannot be
+        /// parsed.
+        /// </summary>
+        internal static void gossip_reject(Node node, string member, string key, ulong seq,
+            string expected)
+        {
+            int status = TryCalls.gossip_reject(node, member, key, seq, expected);
+            Errors.Check(status);
+        }
+
         /// <summary>Reads one of this node's own entries.</summary>
         internal static IntPtr gossip_get_own(Node node, string key)
         {
@@ -1994,6 +2005,28 @@ namespace ClusterGossip.Interop
             }
             GC.KeepAlive(node);
             result = status == 0 ? TakeEntries(resultRaw, node.Codecs) : null!;
+            return status;
+        }
+
+        [MethodImpl(MethodImplOptions.NoInlining)]
+        internal static int gossip_reject(Node node, string member, string key, ulong seq,
+            string expected)
+        {
+            Scratch scratch = Scratch.Current;
+            Arguments.RefuseNull(member == null, nameof(member));
+            Bytes memberUtf8 = scratch.Terminated(0, member, "the member's id");
+            Arguments.RefuseNull(key == null, nameof(key));
+            Bytes keyUtf8 = scratch.Encode(1, key, "the key", GossipStatus.InvalidKey);
+            Arguments.RefuseNull(expected == null, nameof(expected));
+            Bytes expectedUtf8 = scratch.Encode(2, expected, "the expected");
+            int status;
+            fixed (byte* memberAt = memberUtf8, keyAt = keyUtf8, expectedAt = expectedUtf8)
+            {
+                status = Native.gossip_reject(node.NativeId, memberAt, keyAt,
+                    (UIntPtr)(uint)keyUtf8.Length, seq, expectedAt,
+                    (UIntPtr)(uint)expectedUtf8.Length);
+            }
+            GC.KeepAlive(node);
             return status;
         }
 

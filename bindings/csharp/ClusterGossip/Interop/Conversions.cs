@@ -143,8 +143,6 @@ namespace ClusterGossip.Interop
             _ when type == typeof(decimal)
                 && decimal.TryParse(digits, NumberStyles.Float, Invariant, out decimal exact)
                 && exact.ToString(Invariant) == digits => exact,
-            double number when type == typeof(float) && !float.IsInfinity((float)number)
-                && number.Equals(Json.Parse(Json.Write((float)number))) => (float)number,
             _ => Numbers.To(type, parsed),
         };
 

@@ -156,6 +156,20 @@ namespace ClusterGossip.Interop
         internal const uint GetParsed = 0x10;
 
         /// <summary>
+        /// Flag of gossip_get with GOSSIP_GET_SHARED, for one key: you convert the value to a type.
+        /// The node remembers the version, so that GOSSIP_GET_FALLBACKS can return it later.
+        /// </summary>
+        internal const uint GetTyped = 0x20;
+
+        /// <summary>
+        /// Flag of gossip_get with GOSSIP_GET_SHARED, for one key whose value does not fit your
+        /// type: list what to use instead. Take the first entry that fits, or else your default.
+        /// Unless that entry has the value's sequence number, call gossip_shared_reject. Works
+        /// before the node is synced.
+        /// </summary>
+        internal const uint GetFallbacks = 0x40;
+
+        /// <summary>
         /// Flag of gossip_set_with and gossip_set_plain: write nothing if the entry already has
         /// this type and value, and neither has a time to live.
         /// </summary>
@@ -740,6 +754,15 @@ namespace ClusterGossip.Interop
         [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
         internal static extern int gossip_get(
             ulong node, byte* member, byte* key, UIntPtr keyLen, uint flags, IntPtr* @out);
+
+        /// <summary>
+        /// Reports that you ignore a member's entry, because it has the wrong type or cannot be
+        /// parsed.
+        /// </summary>
+        [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
+        internal static extern int gossip_reject(
+            ulong node, byte* member, byte* key, UIntPtr keyLen, ulong seq, byte* expected, UIntPtr
+            expectedLen);
 
         /// <summary>Reads one of this node's own entries.</summary>
         [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]

@@ -21,7 +21,7 @@ namespace ClusterGossip.Interop
 
         /// <summary>
         /// Converts a <c>long</c> or <c>double</c>. Returns null if the type is no number, or
-        /// cannot hold this one exactly.
+        /// cannot hold this one exactly. Only a <c>float</c> rounds a double within its range.
         /// </summary>
         internal static object? To(Type type, object value)
         {
@@ -109,7 +109,8 @@ namespace ClusterGossip.Interop
                 return number;
             }
             float narrow = (float)number;
-            return narrow == number || double.IsNaN(number) ? (object)narrow : null;
+            bool isRounded = value is double && narrow != 0 && !float.IsInfinity(narrow);
+            return isRounded || narrow == number || double.IsNaN(number) ? (object)narrow : null;
         }
     }
 }

@@ -87,6 +87,7 @@ export declare function gossip_set_double(node: number, key: string, value: numb
 export declare function gossip_delete(node: number, key: string): void;
 export declare function gossip_delete_seq(node: number, key: string): bigint;
 export declare function gossip_get(node: number, member: string | undefined, key: string, flags: number | bigint): records.Entry[];
+export declare function gossip_reject(node: number, member: string, key: string, seq: number | bigint, expected: string): void;
 export declare function gossip_get_own(node: number, key: string): records.Entry[];
 export declare function gossip_entry_bool(entry: bigint): number;
 export declare function gossip_entry_int(entry: bigint): number;

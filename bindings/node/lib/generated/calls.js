@@ -89,6 +89,7 @@ exports.gossip_set_double = gossip_set_double;
 exports.gossip_delete = gossip_delete;
 exports.gossip_delete_seq = gossip_delete_seq;
 exports.gossip_get = gossip_get;
+exports.gossip_reject = gossip_reject;
 exports.gossip_get_own = gossip_get_own;
 exports.gossip_entry_bool = gossip_entry_bool;
 exports.gossip_entry_int = gossip_entry_int;
@@ -298,6 +299,8 @@ const delete_ = declare("gossip_delete", "int32", ["uint64", "str", "size_t"]);
 const delete_seq_ = declare("gossip_delete_seq", "int32", ["uint64", "str", "size_t", "void *",
     "void *", "size_t"]);
 const get_ = declare("gossip_get", "int32", ["uint64", "str", "str", "size_t", "uint32", "void *"]);
+const reject_ = declare("gossip_reject", "int32", ["uint64", "str", "str", "size_t", "uint64",
+    "str", "size_t"]);
 const get_own_ = declare("gossip_get_own", "int32", ["uint64", "str", "size_t", "void *"]);
 const entries_packed_ = declare("gossip_entries_packed", "void *", ["void *", "void *"]);
 const entries_free_ = declare("gossip_entries_free", "void", ["void *"]);
@@ -925,6 +928,14 @@ function gossip_get(node, member, key, flags) {
     if (status !== 0)
         throw failure(status, (0, exports.gossip_last_error)(status));
     return takeEntries(out0[0]);
+}
+function gossip_reject(node, member, key, seq, expected) {
+    member = (0, convert_1.cString)(member, "the member's id");
+    key = (0, convert_1.utf8)(key, "the key");
+    expected = (0, convert_1.utf8)(expected, "the expected");
+    const status = reject_(node, member, key, Buffer.byteLength(key), (0, convert_1.integer)(seq, 0, 2 ** 64, "the seq"), expected, Buffer.byteLength(expected));
+    if (status !== 0)
+        throw failure(status, (0, exports.gossip_last_error)(status));
 }
 function gossip_get_own(node, key) {
     key = (0, convert_1.utf8)(key, "the key");

@@ -27,6 +27,8 @@ export declare const GET_PREFIX = 2;
 export declare const GET_SHARED = 4;
 export declare const GET_SYNCED = 8;
 export declare const GET_PARSED = 16;
+export declare const GET_TYPED = 32;
+export declare const GET_FALLBACKS = 64;
 export declare const SET_IF_CHANGED = 1;
 export declare const VALUE_NONE = 0;
 export declare const VALUE_BYTES = 1;
@@ -224,6 +226,17 @@ export interface GetFlags {
      * "false", is returned as that value.
      */
     parsed?: boolean;
+    /**
+     * Flag of gossip_get with GOSSIP_GET_SHARED, for one key: you convert the value to a type. The
+     * node remembers the version, so that GOSSIP_GET_FALLBACKS can return it later.
+     */
+    typed?: boolean;
+    /**
+     * Flag of gossip_get with GOSSIP_GET_SHARED, for one key whose value does not fit your type: list
+     * what to use instead. Take the first entry that fits, or else your default. Unless that entry
+     * has the value's sequence number, call gossip_shared_reject. Works before the node is synced.
+     */
+    fallbacks?: boolean;
 }
 export declare const getFlags: (options: GetFlags) => number;
 export interface JobFlags {

@@ -134,6 +134,8 @@ const delete_ = declare("gossip_delete", "int32", ["uint64", "str", "size_t"]);
 const delete_seq_ = declare("gossip_delete_seq", "int32", ["uint64", "str", "size_t", "void *",
   "void *", "size_t"]);
 const get_ = declare("gossip_get", "int32", ["uint64", "str", "str", "size_t", "uint32", "void *"]);
+const reject_ = declare("gossip_reject", "int32", ["uint64", "str", "str", "size_t", "uint64",
+  "str", "size_t"]);
 const get_own_ = declare("gossip_get_own", "int32", ["uint64", "str", "size_t", "void *"]);
 const entries_packed_ = declare("gossip_entries_packed", "void *", ["void *", "void *"]);
 const entries_free_ = declare("gossip_entries_free", "void", ["void *"]);
@@ -771,6 +773,16 @@ export function gossip_get(node: number, member: string | undefined,
     integer(flags, 0, 2 ** 32, "the flags"), out0);
   if (status !== 0) throw failure(status, gossip_last_error(status));
   return takeEntries(out0[0]!);
+}
+
+export function gossip_reject(node: number, member: string, key: string,
+    seq: number | bigint, expected: string): void {
+  member = cString(member, "the member's id");
+  key = utf8(key, "the key");
+  expected = utf8(expected, "the expected");
+  const status: number = reject_(node, member, key, Buffer.byteLength(key),
+    integer(seq, 0, 2 ** 64, "the seq"), expected, Buffer.byteLength(expected));
+  if (status !== 0) throw failure(status, gossip_last_error(status));
 }
 
 export function gossip_get_own(node: number, key: string): records.Entry[] {

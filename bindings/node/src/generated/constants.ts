@@ -29,6 +29,8 @@ export const GET_PREFIX = 0x2;
 export const GET_SHARED = 0x4;
 export const GET_SYNCED = 0x8;
 export const GET_PARSED = 0x10;
+export const GET_TYPED = 0x20;
+export const GET_FALLBACKS = 0x40;
 export const SET_IF_CHANGED = 0x1;
 export const VALUE_NONE = 0;
 export const VALUE_BYTES = 1;
@@ -277,6 +279,17 @@ export interface GetFlags {
    * "false", is returned as that value.
    */
   parsed?: boolean;
+  /**
+   * Flag of gossip_get with GOSSIP_GET_SHARED, for one key: you convert the value to a type. The
+   * node remembers the version, so that GOSSIP_GET_FALLBACKS can return it later.
+   */
+  typed?: boolean;
+  /**
+   * Flag of gossip_get with GOSSIP_GET_SHARED, for one key whose value does not fit your type: list
+   * what to use instead. Take the first entry that fits, or else your default. Unless that entry
+   * has the value's sequence number, call gossip_shared_reject. Works before the node is synced.
+   */
+  fallbacks?: boolean;
 }
 export const getFlags = (options: GetFlags): number => {
   named(options);
@@ -285,7 +298,9 @@ export const getFlags = (options: GetFlags): number => {
     (options.prefix ? 0x2 : 0) |
     (options.shared ? 0x4 : 0) |
     (options.synced ? 0x8 : 0) |
-    (options.parsed ? 0x10 : 0)
+    (options.parsed ? 0x10 : 0) |
+    (options.typed ? 0x20 : 0) |
+    (options.fallbacks ? 0x40 : 0)
   );
 };
 

@@ -744,6 +744,32 @@ def gossip_get(node: Id, member: str | None, key: str | bytes, flags: int) -> li
     return _packed.entries(data)
 
 
+# Reports that you ignore a member's entry, because it has the wrong type or cannot be parsed.
+def gossip_reject(node: Id, member: str, key: str | bytes, seq: int, expected: str | bytes) -> None:
+    library = load()
+    if type(key) is str:
+        key = key.encode()
+    elif type(key) is not bytes:
+        key = _marshal.c_bytes("the key", key)
+    if type(seq) is not int or not 0 <= seq < 1 << 30:
+        seq = _marshal.integer("seq", seq, ctypes.c_uint64)
+    if type(expected) is str:
+        expected = expected.encode()
+    elif type(expected) is not bytes:
+        expected = _marshal.c_bytes("the expected", expected)
+    status = library.gossip_reject(
+        node,
+        _marshal.c_text("the member's id", member),
+        key,
+        len(key),
+        seq,
+        expected,
+        len(expected),
+    )
+    if status:
+        raise _marshal.error(status)
+
+
 # Reads one of this node's own entries.
 def gossip_get_own(node: Id, key: str | bytes) -> list[Entry]:
     library = load()

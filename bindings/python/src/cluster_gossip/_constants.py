@@ -143,6 +143,13 @@ GET_SYNCED = 0x8
 #: Flag of gossip_get with GOSSIP_GET_SHARED: a text that spells a boolean or a number, such as
 #: "false", is returned as that value.
 GET_PARSED = 0x10
+#: Flag of gossip_get with GOSSIP_GET_SHARED, for one key: you convert the value to a type. The node
+#: remembers the version, so that GOSSIP_GET_FALLBACKS can return it later.
+GET_TYPED = 0x20
+#: Flag of gossip_get with GOSSIP_GET_SHARED, for one key whose value does not fit your type: list
+#: what to use instead. Take the first entry that fits, or else your default. Unless that entry has
+#: the value's sequence number, call gossip_shared_reject. Works before the node is synced.
+GET_FALLBACKS = 0x40
 #: Flag of gossip_set_with and gossip_set_plain: write nothing if the entry already has this type
 #: and value, and neither has a time to live.
 SET_IF_CHANGED = 0x1

@@ -23,6 +23,11 @@ def pack(message: WritableMessage) -> Any:
     return Any(f"type.googleapis.com/{name}", message.SerializeToString(deterministic=True))
 
 
+def is_message(value: object) -> bool:
+    """Whether a value is an instance of a class that ``protoc`` has generated."""
+    return hasattr(type(value), "SerializeToString") and hasattr(value, "DESCRIPTOR")
+
+
 def encode(value: object) -> Tuple[int, bytes, str]:
     """Returns the kind of value, the encoded bytes, and the type URL (empty for plain values)."""
     if isinstance(value, Any):
@@ -46,7 +51,7 @@ def encode(value: object) -> Tuple[int, bytes, str]:
     if isinstance(value, (dict, list)):
         text = json.dumps(value, allow_nan=False, ensure_ascii=False, separators=(",", ":"))
         return _constants.VALUE_JSON, text.encode(), ""
-    if hasattr(type(value), "SerializeToString") and hasattr(value, "DESCRIPTOR"):
+    if is_message(value):
         message: AnyType = value
         # A value is an Any already, so packing another one would hide its type URL.
         is_packed = message.DESCRIPTOR.full_name == ANY_NAME

@@ -211,6 +211,11 @@ FUNCTIONS: Dict[str, Tuple[Any, Tuple[Any, ...]]] = {
     # Reads entries under a key: of the member with the id `member` (it ends at its NUL), or of all
     # members if it is NULL.
     "gossip_get": (c_int32, (c_uint64, c_char_p, c_char_p, c_size_t, c_uint32, POINTER(c_void_p))),
+    # Reports that you ignore a member's entry, because it has the wrong type or cannot be parsed.
+    "gossip_reject": (
+        c_int32,
+        (c_uint64, c_char_p, c_char_p, c_size_t, c_uint64, c_char_p, c_size_t),
+    ),
     # Reads one of this node's own entries.
     "gossip_get_own": (c_int32, (c_uint64, c_char_p, c_size_t, POINTER(c_void_p))),
     # Number of entries; 0 for NULL.

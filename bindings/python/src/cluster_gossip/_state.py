@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import inspect
 from contextlib import suppress
-from enum import Enum
 from typing import Any as AnyType
 from typing import Callable, Dict, List, Mapping, Optional, Tuple, TypeVar, Union, overload
 
@@ -16,20 +15,16 @@ from ._native import Key
 from ._records import Change, Entry, ReadValue, Value
 from ._subscriptions import Subscribing
 from ._times import Seconds, milliseconds
+from ._typed import UNUSABLE, convert_like
 from ._views import KeyView, PrefixView, SharedView, View
 
 # Stands for an argument that was not given.
 _ABSENT: AnyType = object()
 
+_GET_TYPED = _constants.GET_SHARED | _constants.GET_TYPED
+_GET_FALLBACKS = _constants.GET_SHARED | _constants.GET_FALLBACKS
+
 T = TypeVar("T")
-
-
-def _like(default: object, entry: Entry) -> object:
-    """Converts a value to the type of a default."""
-    if isinstance(default, Enum):
-        # Raises ValueError for a member that a newer version has added.
-        return type(default)(entry.as_type(type(default.value)))
-    return entry.value if default is None else entry.as_type(type(default))
 
 
 class State(Subscribing):
@@ -192,25 +187,32 @@ class State(Subscribing):
     def shared_value(self, key: Key, default: object = None) -> object:
         """Reads a shared value, such as a feature flag, as the type of ``default``.
 
-        Returns ``default`` if the key has no value, the value has another type, or the node is not
-        synced yet. Numbers convert as in :meth:`Entry.as_type`. None accepts a value of any type.
-        An enum is looked up by value. A value that does not fit causes a warning. A text such as
-        ``"false"`` counts as the boolean or number that it spells.
+        Returns ``default`` if the key has no value, or the node is not synced yet.
+
+        A text such as ``"false"`` counts as the boolean or number that it spells, and 0 and 1 count
+        as booleans. With an int as the default, a fraction is returned as a float. An enum is
+        looked up by value, a protobuf message is decoded, and None accepts a value of any type.
+
+        A value that does not fit causes a warning. The call then returns the last value that it has
+        read and that fits, or else ``default``.
         """
         try:
-            if (entry := self.get_shared(key)) is None:
-                return default
+            found = _calls.gossip_get(self._id, None, key, _GET_TYPED)
         except errors.NotReadyError:
             return default
-        with suppress(errors.WrongTypeError, ValueError):
-            return _like(default, entry)
-        with suppress(errors.GossipError, ValueError):
-            flags = _constants.GET_SHARED | _constants.GET_PARSED
-            for parsed in _calls.gossip_get(self._id, None, key, flags):
-                return _like(default, parsed)
-        with suppress(errors.GossipError):
-            _calls.gossip_shared_reject(self._id, key, entry.seq, type(default).__name__)
-        return default
+        if not found:
+            return default
+        if (value := convert_like(default, found[0])) is not UNUSABLE:
+            return value
+        result, used_seq = default, None
+        for fallback in _calls.gossip_get(self._id, None, key, _GET_FALLBACKS):
+            if (value := convert_like(default, fallback)) is not UNUSABLE:
+                result, used_seq = value, fallback.seq
+                break
+        if used_seq != found[0].seq:
+            with suppress(errors.GossipError):
+                _calls.gossip_shared_reject(self._id, key, found[0].seq, type(default).__name__)
+        return result
 
     def shared_entries(self, prefix: Key = "") -> List[Entry]:
         """Reads all shared values whose key begins with a prefix, ordered by key."""

@@ -4,6 +4,7 @@
 
     node.set("order", Order(id=7))
     orders = protobuf.get_state(node, "order", Order)  # member id -> Order
+    protobuf.on_state(node, "order", Order, added=lambda member, order: print(member, order.id))
 
 Works with the classes that ``protoc`` generates. Members in any language read the messages with
 their own protobuf library.
@@ -11,69 +12,27 @@ their own protobuf library.
 
 from __future__ import annotations
 
-from typing import Any as AnyType
-from typing import Dict, Optional, Protocol, Type, TypeVar, Union
+from contextlib import suppress
+from typing import Callable, Dict, Optional, Type, Union
 
-from . import _calls, _constants, _encoding, errors
-from ._encoding import ANY_NAME
+from . import _calls, _encoding, errors
+from ._constants import ViewChange
+from ._dispatch import Callback, Subscription, check_callback
 from ._native import Key
 from ._node import Node
 from ._records import Any, Change, Entry
 from ._times import Seconds
+from ._typed import M, Message, try_unpack, unpack
 
+__all__ = ["Message", "get_state", "on_shared", "on_state", "pack", "set", "unpack"]
 
-class Message(Protocol):
-    """What this module uses of a generated message."""
-
-    DESCRIPTOR: AnyType
-
-    def SerializeToString(self, *, deterministic: bool = ...) -> bytes:  # noqa: N802
-        """Returns the message as bytes."""
-        ...
-
-    def ParseFromString(self, serialized: bytes) -> int:  # noqa: N802
-        """Reads the message from bytes."""
-        ...
-
-
-M = TypeVar("M", bound=Message)
+#: Gets a member ID or a shared key, and its message.
+_Handler = Optional[Callable[[str, M], object]]
 
 
 def pack(message: Message) -> Any:
     """Encodes a message as a value for :meth:`Node.set` and :meth:`Node.append`."""
     return _encoding.pack(message)
-
-
-def unpack(entry: Union[Entry, Change], wanted: Type[M]) -> M:
-    """Decodes the value of an entry.
-
-    Raises :class:`WrongTypeError`, which names both types, if the entry holds another one. Plain
-    values are messages too: a str is a ``google.protobuf.StringValue``. A message that was packed
-    into a ``google.protobuf.Any`` counts as its own type, and every message can be read as ``Any``.
-    """
-    message = wanted()
-    name: str = message.DESCRIPTOR.full_name
-    stored = entry.type_url.rpartition("/")[2]
-    if stored and stored == name:
-        message.ParseFromString(entry.raw)
-    elif stored and name == ANY_NAME:
-        packed: AnyType = message
-        packed.type_url, packed.value = entry.type_url, entry.raw
-    elif stored == ANY_NAME and (inner := _inside_any(entry.raw, name)) is not None:
-        message.ParseFromString(inner)
-    else:
-        holds = entry.type_url or "plain bytes"
-        raise errors.make(
-            _constants.ERR_WRONG_TYPE, f"{entry.key!r} of {entry.member} is {holds}, not {name}"
-        )
-    return message
-
-
-def _inside_any(encoded: bytes, name: str) -> Optional[bytes]:
-    try:
-        return _calls.gossip_any_unpack(encoded, name)
-    except errors.WrongTypeError:
-        return None
 
 
 def set(
@@ -91,19 +50,89 @@ def set(
 
 
 def get_state(
-    node: Node, key: Key, wanted: Type[M], *, departed: bool = False, skip_invalid: bool = False
+    node: Node, key: Key, wanted: Type[M], *, departed: bool = False, skip_invalid: bool = True
 ) -> Dict[str, M]:
     """Reads the messages of all members under a key, by member id.
 
-    Raises :class:`WrongTypeError`, which names both types, if a member has set another one. With
-    ``skip_invalid``, it leaves out those values, and values that cannot be decoded.
+    A value that has another type or cannot be decoded is omitted, and the node warns. With
+    ``skip_invalid=False``, the call fails like :func:`unpack` instead.
     """
     messages = {}
     for member, entry in node.get(key, departed=departed).items():
-        try:
-            messages[member] = unpack(entry, wanted)
-        except Exception:
-            # Each protobuf library has its own exception for malformed bytes.
-            if not skip_invalid:
-                raise
+        message = try_unpack(entry, wanted) if skip_invalid else unpack(entry, wanted)
+        if message is None:
+            _reject(node, entry, wanted, is_shared=False)
+        else:
+            messages[member] = message
     return messages
+
+
+def on_state(
+    node: Node,
+    key: Key,
+    wanted: Type[M],
+    *,
+    added: _Handler[M] = None,
+    changed: _Handler[M] = None,
+    removed: _Handler[M] = None,
+) -> Subscription:
+    """Reports the changes of :func:`get_state`, starting with the existing messages.
+
+    The callbacks get a member ID and its message, and run as those of :meth:`Node.view` do. If a
+    member replaces its message with a value of another type, the message is reported as removed.
+    """
+    callback = _typed_callback(node, wanted, (added, changed, removed), is_shared=False)
+    return node.on_change(callback, key=key, view=True)
+
+
+def on_shared(
+    node: Node,
+    prefix: Key,
+    wanted: Type[M],
+    *,
+    added: _Handler[M] = None,
+    changed: _Handler[M] = None,
+    removed: _Handler[M] = None,
+) -> Subscription:
+    """Like :func:`on_state`, for the shared values under a prefix. The callbacks get the key.
+
+    A value of another type causes a warning and no call, so you keep the last good message.
+    """
+    callback = _typed_callback(node, wanted, (added, changed, removed), is_shared=True)
+    return node.on_change(callback, prefix=prefix, view=True, shared=True)
+
+
+def _typed_callback(
+    node: Node, wanted: Type[M], handlers: tuple[_Handler[M], ...], is_shared: bool
+) -> Callback:
+    for handler in handlers:
+        if handler is not None:
+            check_callback(handler)
+    added, changed, removed = (handler or (lambda name, message: None) for handler in handlers)
+    delivered: Dict[str, M] = {}
+
+    def call(change: Change) -> object:
+        if change.view is None:
+            return None
+        name = change.key if is_shared else change.member
+        if change.view is not ViewChange.REMOVED:
+            if (message := try_unpack(change, wanted)) is not None:
+                report = changed if name in delivered else added
+                delivered[name] = message
+                return report(name, message)
+            _reject(node, change, wanted, is_shared)
+            if is_shared:
+                return None
+        return removed(name, delivered.pop(name)) if name in delivered else None
+
+    return call
+
+
+def _reject(node: Node, entry: Union[Entry, Change], wanted: Type[M], is_shared: bool) -> None:
+    name: str = wanted.DESCRIPTOR.full_name
+    # The node may have been closed meanwhile.
+    with suppress(errors.GossipError):
+        if is_shared:
+            _calls.gossip_shared_reject(node._id, entry.key, entry.seq, name)
+        else:
+            _calls.gossip_reject(node._id, entry.member, entry.key, entry.seq, name)

@@ -15,7 +15,7 @@ import (
 )
 
 func showFlag(node *cg.Node) {
-	// A local read. It returns the default if the flag is missing or is not a boolean.
+	// A local read. It returns the default if the flag is missing.
 	isOn, err := cg.SharedValue(node, "flags/checkout", false)
 	switch {
 	case err != nil:

@@ -5,9 +5,9 @@ use std::time::Duration;
 use super::{Node, SetOptions};
 use crate::error::{Error, Result, Status};
 use crate::runtime::api::entry::Entry;
+use crate::runtime::api::rejection;
 use crate::runtime::api::value::{Value, check_encoded};
 use crate::runtime::host::clock;
-use crate::runtime::task::stderr;
 use crate::store::SetRequest;
 use crate::store::entries::entry::EntryView;
 use crate::store::goal::Goal;
@@ -169,8 +169,12 @@ impl Node {
         found
     }
 
-    /// Reads a shared value, such as a feature flag. Returns `default` if the key has no value, the
-    /// value does not convert to `T`, or the node is not synced yet.
+    /// Reads a shared value, such as a feature flag. Returns `default` if the key has no value, or
+    /// the node is not synced yet.
+    ///
+    /// A text counts as the boolean or number that it spells, and 0 and 1 count as booleans. If the
+    /// value still does not convert to `T`, the node warns, and the call returns the last value
+    /// that it has read and that does, or else `default`.
     ///
     /// ```
     /// # use cluster_gossip::{Config, Node};
@@ -195,28 +199,30 @@ impl Node {
         expected: &str,
         convert: impl Fn(&Entry) -> Option<T>,
     ) -> Result<Option<T>> {
-        let found = match self.read_shared(key, false) {
+        let found = match self.read_shared_typed(key) {
             Err(error) if error.status() == Status::NotReady => None,
-            found => found?.pop(),
+            found => found?,
         };
-        let Some(view) = found else { return Ok(None) };
-        let entry = Entry::new(view.clone());
-        let parsed = || self.shared().store.parse_shared(&view).map(Entry::new);
-        let converted = convert(&entry).or_else(|| convert(&parsed()?));
-        if converted.is_none() {
-            // Fails only if the node was closed meanwhile.
-            let _ = self.reject_shared(key, entry.seq(), expected);
+        let Some(entry) = found.map(Entry::new) else { return Ok(None) };
+        if let Some(value) = convert(&entry) {
+            return Ok(Some(value));
         }
-        Ok(converted)
+        let store = &self.shared().store;
+        let mut fallbacks = store.shared_fallbacks(clock::now(), key)?.into_iter().map(Entry::new);
+        let (seq, value) =
+            fallbacks.find_map(|other| Some((other.seq(), convert(&other)?))).unzip();
+        if seq != Some(entry.seq()) {
+            rejection::reject_shared(store, key, entry.seq(), expected)?;
+        }
+        Ok(value)
     }
 
-    /// Warns once that version `seq` of a shared value is not what the application expects.
-    pub(crate) fn reject_shared(&self, key: &str, seq: u64, expected: &str) -> Result<()> {
-        let store = self.store()?;
-        if let Some(warning) = store.reject_shared(clock::now(), key, seq, expected)? {
-            stderr::warn_if_unread(store, &warning);
-        }
-        Ok(())
+    /// Reads a shared value that the application converts to a type, and remembers its version.
+    pub(crate) fn read_shared_typed(&self, key: &str) -> Result<Option<EntryView>> {
+        let found = self.read_shared(key, false)?.pop();
+        let version = found.as_ref().map(|view| &view.entry);
+        self.shared().store.note_typed_read(clock::now(), key, version);
+        Ok(found)
     }
 
     /// The shared values whose keys begin with `prefix`, ordered by key.

@@ -91,13 +91,21 @@ impl Node {
         self.set(key, Value::json(value)?)
     }
 
-    /// Decoded values of all present members under a key, by member id. Needs the feature `serde`.
+    /// Decoded values of all present members under a key, by member id. A value that does not fit
+    /// the type is omitted, and the node warns. Needs the feature `serde`.
     ///
     /// # Errors
-    /// Those of [`Node::get`]. Those of [`Entry::parse`], if any member has set another type: to
-    /// skip such members, parse each entry of [`Node::get`].
+    /// Those of [`Node::get`].
     pub fn get_json<T: DeserializeOwned>(&self, key: &str) -> Result<BTreeMap<String, T>> {
-        let entries = self.get(key)?;
-        entries.iter().map(|entry| Ok((entry.member().to_owned(), entry.parse()?))).collect()
+        self.get_decoded(key, type_name::<T>(), Entry::parse)
+    }
+
+    /// [`Node::shared_value`] for any type that [`Value::parse`] decodes. Needs the feature
+    /// `serde`.
+    ///
+    /// # Errors
+    /// Those of [`Node::shared_value`].
+    pub fn shared_json<T: DeserializeOwned>(&self, key: &str, default: T) -> Result<T> {
+        Ok(self.shared_as(key, type_name::<T>(), |entry| entry.parse().ok())?.unwrap_or(default))
     }
 }
