@@ -2,6 +2,7 @@
 
 mod agreement;
 mod alone;
+mod backplane;
 mod defaults;
 mod drain;
 mod edge_cases;
@@ -32,6 +33,7 @@ mod shared_file;
 mod state_dir;
 mod test_cut;
 mod trace;
+mod typed;
 mod version;
 mod views;
 mod waits;

@@ -143,6 +143,13 @@ GET_SYNCED = 0x8
 #: Flag of gossip_get with GOSSIP_GET_SHARED: a text that spells a boolean or a number, such as
 #: "false", is returned as that value.
 GET_PARSED = 0x10
+#: Flag of gossip_get with GOSSIP_GET_SHARED, for one key: you convert the value to a type. The node
+#: remembers the version, so that GOSSIP_GET_FALLBACKS can return it later.
+GET_TYPED = 0x20
+#: Flag of gossip_get with GOSSIP_GET_SHARED, for one key whose value does not fit your type: list
+#: what to use instead. Take the first entry that fits, or else your default. Unless that entry has
+#: the value's sequence number, call gossip_shared_reject. Works before the node is synced.
+GET_FALLBACKS = 0x40
 #: Flag of gossip_set_with and gossip_set_plain: write nothing if the entry already has this type
 #: and value, and neither has a time to live.
 SET_IF_CHANGED = 0x1
@@ -305,13 +312,14 @@ class Merge(OpenEnum):
     #: or boolean counts as a list of one item. Items compare by value: 1 equals 1.0, and the order
     #: of names does not count.
     UNION = 1
-    #: Merges integers: the highest one. All integer kinds skip other values, such as 0.7, and warn.
+    #: Merges numbers: the highest one. The numeric kinds skip all but finite numbers, and warn.
     MAX = 2
-    #: Merges integers: the lowest one.
+    #: Merges numbers: the lowest one.
     MIN = 3
-    #: Merges integers: their sum, which is a floating-point number if it exceeds 64 bits.
+    #: Merges numbers: their sum. It is an exact integer if all of them are whole and it fits in 64
+    #: bits, and otherwise a floating-point number.
     SUM = 4
-    #: Merges integers: the number of members that have one.
+    #: Merges numbers: the number of members that have one.
     COUNT = 5
     #: Merges versions, as "1.12.3" or "1.13.0-rc.1": the lowest one by Semantic Versioning, which
     #: all members support. There is no result until every present member has set a version. A
