@@ -3,7 +3,6 @@
 package clustergossip
 
 import (
-	"encoding/json"
 	"fmt"
 	"log/slog"
 	"maps"
@@ -12,7 +11,8 @@ import (
 // Redacted returns a copy with "(secret)" in place of each secret. A name that is no setting gets
 // "(hidden)", because it may be a misspelt secret one.
 //
-// The packages fmt, log/slog and encoding/json write this copy. See [Config.Unredacted].
+// The packages fmt and log/slog print this copy. json.Marshal writes the secrets, so that a stored
+// Config opens a node again: marshal the copy for a dump.
 func (c Config) Redacted() Config {
 	shown := maps.Clone(c)
 	for name, value := range c {
@@ -25,18 +25,6 @@ func (c Config) Redacted() Config {
 		}
 	}
 	return shown
-}
-
-// Unredacted returns the settings as a value that is printed and marshaled with its secrets. Use
-// it to store settings that must open a node again.
-func (c Config) Unredacted() any {
-	return map[string]any(c)
-}
-
-// MarshalJSON writes the settings without secrets. Structured loggers use it for the settings in a
-// field of your own struct.
-func (c Config) MarshalJSON() ([]byte, error) {
-	return json.Marshal(c.Redacted().Unredacted())
 }
 
 // Format prints the settings without secrets, for each verb of the package fmt.
@@ -67,16 +55,6 @@ func (o Options) Redacted() Options {
 
 // bareOptions has the fields of Options, but not its methods.
 type bareOptions Options
-
-// Unredacted is like [Config.Unredacted].
-func (o Options) Unredacted() any {
-	return bareOptions(o)
-}
-
-// MarshalJSON writes the settings without secrets, like [Config.MarshalJSON].
-func (o Options) MarshalJSON() ([]byte, error) {
-	return json.Marshal(o.Redacted().Unredacted())
-}
 
 // Format prints the settings without secrets, for each verb of the package fmt.
 func (o Options) Format(f fmt.State, verb rune) {
