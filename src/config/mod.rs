@@ -181,6 +181,7 @@ impl Config {
         }
         checked.is_message_grace_explicit = self.is_given("message_grace");
         checked.is_leave_timeout_explicit = self.is_given("leave_timeout");
+        checked.is_require_peer_explicit = self.is_given("require_peer");
         if self.is_given("secret") {
             checked.check_given_secret()?;
         }

@@ -491,7 +491,8 @@ settings! {
         /// Makes sends and requests fail with GOSSIP_ERR_NOT_READY while this node knows no member
         /// without this setting. The framework adapters wait 15 s for one, and then report an
         /// error. Turn it on in jobs that only publish, so that a wrong secret, cluster name or
-        /// seed list fails the job.
+        /// seed list fails the job. If it is not set, a backplane node with seeds still fails until
+        /// it has met a member or listens. Set it to off for a job that may run without workers.
         76 require_peer: bool = "off", Switch in "on off", Fixed;
     }
 

@@ -45,6 +45,13 @@ PROGRAMS = [
         "bind=:4712\n",
         "bind=:4811\n",
     ),
+    Program(
+        "tests/manual/test_examples.py::test_example_passes_its_scenario[flags-python]",
+        "A reader of a shared value keeps its last good value",
+        "tests/manual/test_examples.py",
+        '"ture")\n    shows("a", "off")',
+        '"ture")\n    shows("a", "on")',
+    ),
     # In these two, the recipes work unchanged. The tests rely on the defaults of a plain `Node`.
     Program(
         "tests/manual/test_patterns.py::test_flag_outlives_its_writer",

@@ -55,7 +55,7 @@ export class Readers extends State {
    * as booleans. A value that does not fit causes a warning, and the call returns the last value
    * that it has read and that fits, or else `fallback`.
    */
-  override sharedValue<T extends Value>(key: string, fallback: T): Widened<T> {
+  sharedValue<T extends Value>(key: string, fallback: T): Widened<T> {
     const value = this.readShared(key, typeOf(fallback), (it) => asTypeOf(it.value, fallback));
     return (value ?? fallback) as Widened<T>;
   }

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
 import { type Abortable, Changes } from "./changes";
-import { callable, choice, invalid, named, typeOf } from "./convert";
+import { callable, choice, invalid, named } from "./convert";
 import { attempt } from "./errors";
 import * as c from "./generated/calls";
 import * as k from "./generated/constants";
@@ -8,7 +8,7 @@ import { Methods } from "./generated/methods";
 import type { Change, Entry } from "./generated/records";
 import { checkOptions } from "./options";
 import type { EntryOf, ViewChangeOf } from "./typed";
-import { Any, asTypeOf, encode, type Value } from "./values";
+import { Any, encode, type Value } from "./values";
 
 export interface WriteOptions extends k.SetFlags {
   /** Deletes the value after this many milliseconds. */
@@ -114,22 +114,6 @@ export class State extends Methods {
     return this.share(key, value, { default: true });
   }
 
-  /** Reads a shared value, or `fallback` if it is missing, has another type or is not synced. */
-  sharedValue<T extends Value>(key: string, fallback: T): Widened<T> {
-    const entry = attempt(() => this.getShared(key), "NOT_READY");
-    let value = entry && asTypeOf(entry.value, fallback);
-    if (value === undefined && typeof entry?.value === "string") {
-      const read = () => c.gossip_get(this.handle, undefined, key, k.GET_SHARED | k.GET_PARSED);
-      const parsed = attempt(read, "NOT_READY")?.[0];
-      value = parsed && asTypeOf(parsed.value, fallback);
-    }
-    if (entry && value === undefined) {
-      const expected = typeOf(fallback);
-      attempt(() => c.gossip_shared_reject(this.handle, key, entry.seq, expected), "NOT_READY");
-    }
-    return (value ?? fallback) as Widened<T>;
-  }
-
   /** Appends to a journal that retains `keep` entries, and returns the new position. */
   append(key: string, value: Value, options: { keep?: number } = {}): bigint {
     const { keep = 0 } = checkOptions("append", options, { keep: true });
@@ -205,6 +189,3 @@ export class State extends Methods {
     return new Changes(subscribe, filter, select);
   }
 }
-
-/** The type of a literal, so that the fallback `false` reads any boolean. */
-type Widened<T> = T extends object ? T : T extends { valueOf(): infer Base } ? Base : Value;

@@ -121,7 +121,7 @@ test("a logger gets log lines and warnings", async (t) => {
   const [node] = (await start(t, 1, { logLevel: "info" })).nodes;
   const levels = new Set();
   node.logTo({ info: () => levels.add("info"), warn: () => levels.add("warn") });
-  node.set("k", 0.5);
+  node.set("k", "many");
   node.merged("k", "sum");
   await waitUntil(() => levels.size === 2);
 });
