@@ -495,14 +495,15 @@ fn scrape(address: &str) -> String {
     text.replace(&format!(",{label}"), "").replace(&format!("{{{label}}}"), "")
 }
 
-/// Starts `serve`. Returns its address.
-fn serve(seed: &str) -> (Running, String) {
-    let args = ["-a", seed, "serve", "--listen", "127.0.0.1:0"];
+/// Starts `serve`. Returns its address, and a host for [`http`] that is followed by the token.
+fn serve(seed: &str, options: &[&str]) -> (Running, String, String) {
+    let args = [&["-a", seed, "serve", "--listen", "127.0.0.1:0"], options].concat();
     let mut child = Running(command(&args).stdout(Stdio::piped()).spawn().unwrap());
     let mut line = String::new();
     BufReader::new(child.0.stdout.take().unwrap()).read_line(&mut line).unwrap();
-    let address = line.trim().strip_prefix("http://").unwrap().to_owned();
-    (child, address)
+    let (address, token) =
+        line.trim().strip_prefix("http://").unwrap().split_once("/?token=").unwrap();
+    (child, address.to_owned(), format!("localhost\r\nAuthorization: Bearer {token}"))
 }
 
 #[test]
@@ -510,8 +511,8 @@ fn serve_answers_health_metrics_and_json() {
     let ([a, b], seed) = cluster(&Config::new().cluster("cli-serve"));
     a.set("load", 0.5).unwrap();
     b.set("text", "b").unwrap();
-    let (mut child, address) = serve(&seed);
-    let get = |path: &str| http(&address, "localhost", path);
+    let (mut child, address, signed_in) = serve(&seed, &[]);
+    let get = |path: &str| http(&address, &signed_in, path);
     let json = |path: &str| -> Value { serde_json::from_str(&get(path).1).unwrap() };
 
     assert_eq!(get("/healthz"), (200, "joined\n".to_owned()));
@@ -544,9 +545,9 @@ fn serve_answers_health_metrics_and_json() {
 #[test]
 fn serve_reports_how_long_a_change_was_held_up() {
     let ([a, _b], seed) = cluster(&Config::new().cluster("cli-spread"));
-    let (child, address) = serve(&seed);
+    let (child, address, signed_in) = serve(&seed, &[]);
     let get =
-        |path| -> Value { serde_json::from_str(&http(&address, "localhost", path).1).unwrap() };
+        |path| -> Value { serde_json::from_str(&http(&address, &signed_in, path).1).unwrap() };
     let pid = child.0.id().to_string();
     let signal =
         |name: &str| assert!(Command::new("kill").args([name, &pid]).status().unwrap().success());

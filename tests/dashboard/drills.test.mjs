@@ -422,7 +422,7 @@ describe("drills", { concurrency: 4 }, () => {
       await old.close();
     }
     await lab.shows(".finding", "Seed not available", "notice");
-    const { rows } = await (await fetch(`${lab.url}/ui/events`)).json();
+    const { rows } = await (await lab.fetch("/ui/events")).json();
     assert.deepEqual(
       rows.filter(({ kind }) => kind === "problem"),
       [],

@@ -132,7 +132,8 @@ export class Lab {
   /** Starts the dashboard, and opens it. */
   async open(...args) {
     this.server = this.cli("serve", ...args, "--listen", "127.0.0.1:0");
-    this.url = await firstLine(this.server);
+    const login = new URL(await firstLine(this.server));
+    [this.url, this.token] = [login.origin, login.searchParams.get("token")];
     const page = (this.page = await this.browser.newPage({
       viewport: { width: 1280, height: 800 },
     }));
@@ -148,7 +149,7 @@ export class Lab {
         return route.fulfill({ path: inRepository(`cli/src/commands/serve/ui/${file}`) });
       });
     }
-    await page.goto(this.url);
+    await page.goto(login.href);
     return page;
   }
 
@@ -162,6 +163,11 @@ export class Lab {
   /** Runs a command, and returns its exit status. */
   async run(...args) {
     return (await once(this.cli(...args), "exit"))[0];
+  }
+
+  /** Requests a path of the dashboard with its token. */
+  fetch(path) {
+    return fetch(this.url + path, { headers: { Authorization: `Bearer ${this.token}` } });
   }
 
   /** Waits for a line in the dashboard's metrics. */

@@ -94,7 +94,7 @@ describe("outages", { concurrency: 4 }, () => {
     cut([a, b], [c]);
     await lab.shows(".finding", "Network partition");
     await lab.shows(".finding", "Split brain");
-    const cleared = async () => (await fetch(`${lab.url}/ui/events?q=cleared+reach`)).json();
+    const cleared = async () => (await lab.fetch("/ui/events?q=cleared+reach")).json();
     assert.deepEqual((await cleared()).rows, []);
     cut([a, b, c], []);
     await until("the repair is logged", async () => (await cleared()).matching > 0);
@@ -141,7 +141,7 @@ describe("outages", { concurrency: 4 }, () => {
     const restarted = lab.add(PODS[0], { bind });
     await lab.shows(".finding", "sale: a restart lost or rolled back 1 shared value");
     await lab.exports(/level="warning",kind="values_lost"/);
-    assert.doesNotMatch(await (await fetch(`${lab.url}/ui/events`)).text(), /Split brain/);
+    assert.doesNotMatch(await (await lab.fetch("/ui/events")).text(), /Split brain/);
     await lab.go("shared/sale");
     await lab.shows("tr", "lost", "true");
     await lab.go("");

@@ -138,6 +138,20 @@ test("updates keep selection, focus and scroll position while rows move", async 
   await lab.shows(firstLink, "queue/50");
 });
 
+test("only the printed URL signs a browser in, and its token leaves the address bar", async () => {
+  const visitor = await lab.browser.newPage();
+  for (const query of ["", "?token=wrong"]) {
+    await visitor.goto(`${lab.url}/${query}#/members`);
+    await visitor.waitForSelector("h1:text-is('Sign in')");
+  }
+  await visitor.goto(`${lab.url}/?token=${lab.token}#/members`);
+  await visitor.waitForSelector(firstLink);
+  assert.equal(visitor.url(), `${lab.url}/#/members`);
+  await visitor.reload();
+  await visitor.waitForSelector(firstLink);
+  await visitor.close();
+});
+
 test("users' text stays text", async () => {
   const text = "<b>bold</b>?#%/\u202e";
   const node = lab.add(text);

@@ -76,7 +76,7 @@ def findings(metrics):
         node.share("schedule:invoices", {"schedule": "1h", "done_ms": 1, "next_ms": 2})
         with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as server:
             try:
-                url = server.stdout.readline().strip() + "/metrics"
+                url = server.stdout.readline().partition("?")[0] + "metrics"
 
                 def scrape():
                     with OPENER.open(url) as response:

@@ -114,8 +114,8 @@ pub enum Command {
     Top,
     /// Serve a dashboard, metrics and a health check over HTTP.
     ///
-    /// The server is read-only. Without --token-file, anyone who can connect to it can read the
-    /// cluster's state.
+    /// The server is read-only. It generates an access token, and prints a URL that signs in.
+    /// Metrics and health need no token, unless you pass --token-file.
     Serve(serve::Server),
     /// Print a report on members, their entries, and bans.
     Describe,

@@ -32,8 +32,8 @@ fn leader_and_shared_values_are_shown_everywhere() {
     assert_eq!(report["leaders"][0]["leader"]["id"], "a");
     assert_eq!(report["shared"][0], "flag\n");
 
-    let (_server, address) = serve(&seed);
-    let get = |path| http(&address, "localhost", path).1.parse::<Value>().unwrap();
+    let (_server, address, signed_in) = serve(&seed, &[]);
+    let get = |path| http(&address, &signed_in, path).1.parse::<Value>().unwrap();
     assert_eq!(get("/api/leaders")[0]["candidates"][0]["lease"], 60.0);
     assert_eq!(get("/api/shared?prefix=fl")[0]["text"], "dark-mode");
     assert_eq!(get("/api/shared?key=fl"), serde_json::json!([]));

@@ -65,8 +65,8 @@ fn name_and_short_id_select_entries() {
     }
     assert!(nodes[0].bans().unwrap().is_empty());
 
-    let (_child, address) = serve(&seed);
-    let get = |path: &str| http(&address, "localhost", path);
+    let (_child, address, signed_in) = serve(&seed, &[]);
+    let get = |path: &str| http(&address, &signed_in, path);
     let rows = |path: &str| serde_json::from_str(&get(path).1).unwrap();
     assert_eq!(column(&rows("/api/entries?member=web"), "member"), [nodes[0].id()]);
     assert_eq!(column(&rows("/api/members?tag=role=web"), "short_id"), [short(0)]);
@@ -137,9 +137,9 @@ fn no_output_has_unsafe_characters() {
             assert!(all.contains("202e") && !all.contains(UNSAFE), "{call}: {all:?}");
         }
     }
-    let (_child, address) = serve(&seed);
+    let (_child, address, signed_in) = serve(&seed, &[]);
     for path in ["/api/cluster", "/api/members", "/api/entries"] {
-        let (_, body) = http(&address, "localhost", path);
+        let (_, body) = http(&address, &signed_in, path);
         assert!(body.contains("202e") && !body.contains(UNSAFE), "{path}: {body:?}");
     }
 }

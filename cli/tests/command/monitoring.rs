@@ -17,6 +17,32 @@ fn start(args: &[&str]) -> (Running, String) {
 }
 
 #[test]
+fn dashboard_without_a_token_file_shows_values_only_with_its_generated_token() {
+    let (mut config, secret) = (Config::new().cluster("cli-generated"), new_key().unwrap());
+    config.set("secret", &secret).unwrap();
+    let ([a, _b], seed) = cluster(&config);
+    a.wait_synced(Some(LONG)).unwrap();
+    a.share("password", "hunter2").unwrap();
+    let options = ["-c", "cli-generated", "-o", &format!("secret={secret}")];
+    let (_server, address, signed_in) = serve(&seed, &options);
+    let (_other, _, of_other_server) = serve(&seed, &options);
+    until("the value is served", || {
+        http(&address, &signed_in, "/api/shared").1.contains("hunter2")
+    });
+    let of_page = signed_in.replace("Authorization: Bearer", "X-Dashboard-Token:");
+    for path in ["/api/shared", "/api/entries", "/api/members", "/api/cluster", "/ui/changes"] {
+        for host in ["localhost", "localhost\r\nX-Dashboard-Token:", &of_other_server] {
+            assert_eq!(http(&address, host, path).0, 401, "{path} with {host:?}");
+        }
+        assert_eq!(http(&address, &of_page, path).0, 200, "{path}");
+    }
+    for path in ["/", "/page.js", "/healthz", "/metrics", "/api/health"] {
+        let (status, body) = http(&address, "localhost", path);
+        assert!(status == 200 && !body.contains("hunter2"), "{path}: {status} {body}");
+    }
+}
+
+#[test]
 fn dashboard_requires_an_allowed_host_and_the_token() {
     let (_nodes, seed) = cluster(&Config::new().cluster("cli-token"));
     let file = format!("{}/token-{}", env!("CARGO_TARGET_TMPDIR"), std::process::id());

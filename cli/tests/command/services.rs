@@ -7,12 +7,12 @@ use cluster_gossip::{JobOptions, Registration, ScheduleOptions, ServiceOptions, 
 
 use super::*;
 
-fn get(address: &str, path: &str) -> Value {
-    serde_json::from_str(&http(address, "localhost", path).1).unwrap()
+fn get(address: &str, host: &str, path: &str) -> Value {
+    serde_json::from_str(&http(address, host, path).1).unwrap()
 }
 
 fn findings(address: &str) -> Vec<Value> {
-    get(address, "/api/health")["findings"].as_array().unwrap().clone()
+    get(address, "localhost", "/api/health")["findings"].as_array().unwrap().clone()
 }
 
 /// Waits until the dashboard has only one finding, which is of this kind.
@@ -47,11 +47,11 @@ fn failing_endpoints_are_one_finding_until_an_endpoint_is_healthy() {
     assert_eq!(failure(&["-a", &seed, "services"]).0, 1);
     let is_up = [(); 2].map(|()| Arc::new(AtomicBool::new(false)));
     let _registered = [register(&a, 81, &is_up[0]), register(&b, 82, &is_up[1])];
-    let (_server, address) = serve(&seed);
+    let (_server, address, signed_in) = serve(&seed, &[]);
     let down = only_finding(&address, "service_down");
     assert!(has(&down["text"], "fail open") && has(&down["remedy"], "shared dependency"), "{down}");
     assert_eq!((&down["culprit"], &down["member"]), (&"web".into(), &Value::Null));
-    assert_eq!(get(&address, "/api/services")[0]["fails_open"], true);
+    assert_eq!(get(&address, &signed_in, "/api/services")[0]["fails_open"], true);
 
     is_up[0].store(true, Relaxed);
     let one = only_finding(&address, "endpoint_failing");
@@ -69,7 +69,9 @@ fn failing_endpoints_are_one_finding_until_an_endpoint_is_healthy() {
     let socket = std::net::UdpSocket::bind("127.0.0.1:0").unwrap();
     let endpoint = socket.local_addr().unwrap().to_string();
     let _starting = a.register_service("api", &endpoint, ServiceOptions::new()).unwrap();
-    until("the rollout is visible", || get(&address, "/api/services")[0]["name"] == "api");
+    until("the rollout is visible", || {
+        get(&address, &signed_in, "/api/services")[0]["name"] == "api"
+    });
     until("a rollout is no finding", || findings(&address).is_empty());
     text(&["-a", &seed, "check"]);
 }
@@ -77,7 +79,7 @@ fn failing_endpoints_are_one_finding_until_an_endpoint_is_healthy() {
 #[test]
 fn schedule_is_a_finding_only_while_it_is_registered_and_failing() {
     let ([a, _b], seed) = cluster(&Config::new().cluster("cli-schedules"));
-    let (_server, address) = serve(&seed);
+    let (_server, address, signed_in) = serve(&seed, &[]);
     let job = a.schedule("report", "1s", ScheduleOptions::new(), |_| Err("no db")).unwrap();
     let failing = only_finding(&address, "schedule_failing");
     assert!(failing["schedule"] == "report" && has(&failing["text"], "no db"), "{failing}");
@@ -86,10 +88,12 @@ fn schedule_is_a_finding_only_while_it_is_registered_and_failing() {
     let report = &json(&["-a", &seed, "schedules", "--json"])[0];
     assert!(report["status"] == "failing" && has(&report["error"], "no db"), "{report}");
     assert!(report["last_success"].is_null() && report["next_run"].is_string(), "{report}");
-    assert_eq!(get(&address, "/ui/changes")["total"], 0);
+    assert_eq!(get(&address, &signed_in, "/ui/changes")["total"], 0);
 
     drop(job);
-    until("it is unregistered", || get(&address, "/api/schedules")[0]["status"] == "unregistered");
+    until("it is unregistered", || {
+        get(&address, &signed_in, "/api/schedules")[0]["status"] == "unregistered"
+    });
     until("nothing is reported", || findings(&address).is_empty());
     assert!(text(&["-a", &seed, "schedules", "report"]).contains("no db"));
     assert_eq!(failure(&["-a", &seed, "schedules", "other"]).0, 1);
@@ -104,14 +108,14 @@ fn schedule_without_a_leader_is_overdue() {
     let holder = b.leader_job("report", JobOptions::new()).unwrap();
     let _term = holder.next_term(Some(LONG)).unwrap();
     let _job = a.schedule("report", "1h", ScheduleOptions::new(), |_| Err("ran")).unwrap();
-    let (_server, address) = serve(&seed);
+    let (_server, address, _) = serve(&seed, &[]);
     assert!(has(&only_finding(&address, "schedule_overdue")["text"], "no run has started"));
 }
 
 #[test]
 fn failing_job_names_its_error_and_does_not_blame_the_network() {
     let ([a, _b], seed) = cluster(&Config::new().cluster("cli-backoff"));
-    let (_server, address) = serve(&seed);
+    let (_server, address, _) = serve(&seed, &[]);
     let job = Arc::new(a.leader_job("sync", JobOptions::new().retry()).unwrap());
     let running = job.clone();
     let thread = std::thread::spawn(move || {

@@ -24,6 +24,10 @@ const FILES: [(&str, &str, &str); 11] = [
 /// Makes the browser enforce that the page loads nothing from elsewhere and runs no inline script.
 const POLICY: &str = "default-src 'self'; img-src data:; base-uri 'none'; form-action 'none'";
 
+pub fn contains(path: &str) -> bool {
+    FILES.iter().any(|(served, ..)| *served == path)
+}
+
 pub fn routes<S: Clone + Send + Sync + 'static>() -> Router<S> {
     FILES.into_iter().fold(Router::new(), |router, (path, kind, content)| {
         let headers = [

@@ -11,7 +11,9 @@ use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
+use cluster_gossip::new_key;
 
+use super::assets;
 use super::options::{Server, host_name};
 use crate::commands::common::input::decode;
 use crate::failure::{Failure, Outcome};
@@ -19,10 +21,15 @@ use crate::failure::{Failure, Outcome};
 /// Attempts are not rate-limited, so a token must be too long to guess.
 const TOKEN_LENGTH_MIN: usize = 16;
 
+/// The header in which the page sends its token. `Authorization` may belong to a reverse proxy, and
+/// a browser would send a cookie to every port of the host, including those of other users.
+const PAGE_TOKEN: HeaderName = HeaderName::from_static("x-dashboard-token");
+
 pub struct Guard {
     is_loopback: bool,
     hosts: Vec<String>,
-    token: Option<String>,
+    token: String,
+    is_generated: bool,
 }
 
 impl Guard {
@@ -30,8 +37,21 @@ impl Guard {
         Ok(Guard {
             is_loopback: server.listen.ip().is_loopback(),
             hosts: server.allow_host.clone(),
-            token: server.token_file.as_deref().map(read_token).transpose()?,
+            token: server.token_file.as_deref().map_or_else(generate_token, read_token)?,
+            is_generated: server.token_file.is_none(),
         })
+    }
+
+    /// The token, unless the user has chosen it.
+    pub fn generated_token(&self) -> Option<&str> {
+        self.is_generated.then_some(&self.token)
+    }
+
+    /// Whether a path needs no token. Probes never have a token, and monitoring systems cannot
+    /// know a generated one.
+    fn is_public(&self, path: &str) -> bool {
+        let has_no_values = matches!(path, "/metrics" | "/api/health") || assets::contains(path);
+        path == "/healthz" || self.is_generated && has_no_values
     }
 
     /// Prevents DNS rebinding, in which a foreign site points its own name at this server and reads
@@ -43,14 +63,18 @@ impl Guard {
             || self.hosts.iter().any(|host| host == name)
     }
 
-    fn accepts(&self, authorization: &str) -> bool {
-        let Some(token) = &self.token else { return true };
-        let given = presented_token(authorization).unwrap_or_default();
+    fn accepts(&self, given: &str) -> bool {
+        let token = &self.token;
         // The time must not reveal how many bytes match.
         let difference =
             token.bytes().zip(given.bytes()).fold(0, |sum, (a, b)| black_box(sum | (a ^ b)));
         difference == 0 && given.len() == token.len()
     }
+}
+
+/// A random token that needs no escaping in a URL or a shell.
+fn generate_token() -> Outcome<String> {
+    Ok(new_key()?.replace(['+', '/', '='], ""))
 }
 
 fn read_token(path: &Path) -> Outcome<String> {
@@ -84,7 +108,7 @@ fn header_text(request: &Request, name: HeaderName) -> &str {
     request.headers().get(name).and_then(|value| value.to_str().ok()).unwrap_or_default()
 }
 
-/// Middleware for all routes. `/healthz` needs no token, because probes have none.
+/// Middleware for all routes.
 pub async fn admit(State(guard): State<Arc<Guard>>, request: Request, next: Next) -> Response {
     let name = host_name(header_text(&request, header::HOST)).unwrap_or_default();
     if !guard.allows_host(&name) {
@@ -94,12 +118,23 @@ pub async fn admit(State(guard): State<Arc<Guard>>, request: Request, next: Next
         );
         return (StatusCode::FORBIDDEN, text).into_response();
     }
-    if request.uri().path() != "/healthz"
-        && !guard.accepts(header_text(&request, header::AUTHORIZATION))
+    let path = request.uri().path();
+    let presented = presented_token(header_text(&request, header::AUTHORIZATION));
+    if guard.is_public(path)
+        || presented.is_some_and(|token| guard.accepts(&token))
+        || guard.accepts(header_text(&request, PAGE_TOKEN))
     {
-        let challenge = [(header::WWW_AUTHENTICATE, "Basic realm=\"Cluster Gossip\"")];
-        let text = "send the token as a bearer token, or as the password with any user name\n";
-        return (StatusCode::UNAUTHORIZED, challenge, text).into_response();
+        return next.run(request).await;
     }
-    next.run(request).await
+    // A basic challenge would cover the page's own explanation with a password prompt.
+    let scheme = if guard.is_generated && path.starts_with("/ui/") { "Bearer" } else { "Basic" };
+    let challenge = [(header::WWW_AUTHENTICATE, format!("{scheme} realm=\"Cluster Gossip\""))];
+    let text = match guard.is_generated {
+        true => {
+            "open the URL that `cluster-gossip serve` has printed, or send its token as a \
+                 bearer token\n"
+        }
+        false => "send the token as a bearer token, or as the password with any user name\n",
+    };
+    (StatusCode::UNAUTHORIZED, challenge, text).into_response()
 }

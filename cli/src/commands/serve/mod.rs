@@ -16,6 +16,7 @@ mod spread;
 mod values;
 mod views;
 
+use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 
@@ -55,10 +56,23 @@ pub fn serve(options: &Options, out: &mut Output, server: &Server) -> Outcome {
         let failed = |e| Failure::Usage(format!("cannot listen on {listen}: {e}"));
         let listener = tokio::net::TcpListener::bind(listen).await.map_err(failed)?;
         let address = listener.local_addr().map_err(other)?;
-        let url = format!("http://{address}");
-        out.result(&url, &json!({ "url": url }))?;
+        announce(out, address, guard.generated_token())?;
         axum::serve(listener, router(connection, guard)).await.map_err(other)
     })
+}
+
+/// Prints the URL to open, which signs in if the token is generated.
+fn announce(out: &mut Output, mut address: SocketAddr, token: Option<&str>) -> Outcome {
+    let url = format!("http://{address}");
+    let Some(token) = token else { return out.result(&url, &json!({ "url": url })) };
+    // Browsers refuse to connect to a wildcard address.
+    match address {
+        _ if !address.ip().is_unspecified() => {}
+        SocketAddr::V4(_) => address.set_ip(Ipv4Addr::LOCALHOST.into()),
+        SocketAddr::V6(_) => address.set_ip(Ipv6Addr::LOCALHOST.into()),
+    }
+    let login_url = format!("http://{address}/?token={token}");
+    out.result(&login_url, &json!({ "url": url, "login_url": login_url, "token": token }))
 }
 
 fn other(error: std::io::Error) -> Failure {

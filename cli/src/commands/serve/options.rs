@@ -18,7 +18,7 @@ pub struct Server {
     /// Accept requests for this host name, such as a reverse proxy's. Can be repeated.
     #[arg(long, value_name = "NAME", value_parser = host_name)]
     pub(super) allow_host: Vec<String>,
-    /// Require the token in this file, as a bearer token or as the password in a browser.
+    /// Use the token in this file instead of a generated one, and require it for metrics too.
     #[arg(long, value_name = "FILE")]
     pub(super) token_file: Option<PathBuf>,
 }

@@ -31,7 +31,21 @@ const SECTIONS = [
 
 const root = /** @type {HTMLElement} */ (document.getElementById("app"));
 
-/** @typedef {Result<any> & { url: string, isLoading?: boolean }} Feed */
+/** Saves the token of a sign-in URL for all tabs, and removes it from the address bar. */
+function accessToken() {
+  const name = `token:${location.pathname}`;
+  const given = new URLSearchParams(location.search).get("token")?.match(/^\w+/)?.[0];
+  try {
+    if (!given) return localStorage.getItem(name) ?? "";
+    localStorage.setItem(name, given);
+    history.replaceState(null, "", location.pathname + location.hash);
+  } catch {
+    // Storage is blocked, so the token stays in the URL.
+  }
+  return given ?? "";
+}
+
+/** @typedef {Result<any> & { url: string, isLoading?: boolean, isDenied?: boolean }} Feed */
 /** @type {Feed} */
 const healthFeed = { url: "api/health" };
 /** The views that the current page shows. @type {Map<string, Feed>} */
@@ -46,7 +60,9 @@ async function load(feed) {
   const { url } = feed;
   feed.isLoading = true;
   try {
-    const response = await fetch(url, { signal: AbortSignal.timeout(TIMEOUT_MS) });
+    const headers = { "X-Dashboard-Token": accessToken() };
+    const response = await fetch(url, { headers, signal: AbortSignal.timeout(TIMEOUT_MS) });
+    feed.isDenied = response.status === 401;
     if (!response.ok) throw new Error((await response.text()).trim() || `HTTP ${response.status}`);
     [feed.data, feed.error] = [await response.json(), undefined];
   } catch (error) {
@@ -82,8 +98,14 @@ function currentHealth() {
   };
 }
 
+function signIn() {
+  const advice = "Open the URL that cluster-gossip serve printed when it started.";
+  return [h("h1", {}, "Sign in"), h("p.card", {}, `${advice} Each start has a new token.`)];
+}
+
 /** @param {Context} context @param {string[]} path */
 function content(context, [view, ...rest]) {
+  if ([...feeds.values()].some((feed) => feed.isDenied)) return signIn();
   if (!view) return overview(context);
   const [list, detail] = SECTIONS.find(([list]) => list.view === view) ?? [];
   if (!list || !detail) return [h("h1", {}, "Page not found"), link([], "Go to the overview")];
