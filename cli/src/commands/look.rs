@@ -7,6 +7,7 @@ use clap::Args;
 use cluster_gossip::{Entry, Event, EventKinds, Filter, Node, Query, Value};
 use serde_json::json;
 
+use crate::commands::common::files::{Mode, replace};
 use crate::commands::members::order;
 use crate::failure::{Failure, Outcome};
 use crate::options::Options;
@@ -278,7 +279,7 @@ pub fn snapshot(options: &Options, out: &mut Output, file: Option<&Path>) -> Out
             out.line(&state.escape_ascii().to_string())
         }
         None => out.bytes(&state),
-        Some(path) => std::fs::write(path, state)
+        Some(path) => replace(path, &state, Mode::Private)
             .map_err(|e| Failure::Other(format!("{}: {e}", path.display()))),
     }
 }

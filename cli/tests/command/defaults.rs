@@ -14,9 +14,9 @@ fn stderr(args: &[&str]) -> String {
     String::from_utf8(output.stderr).unwrap()
 }
 
-#[cfg(unix)]
+#[cfg(target_os = "linux")]
 #[test]
-fn share_prints_the_command_that_undoes_a_lossy_write() {
+fn share_on_a_terminal_prints_the_command_that_undoes_a_lossy_write() {
     let ([a, _b], seed) = cluster(&Config::new().cluster("cli-undo"));
     let key = "-it's $HOME";
     let program = std::path::Path::new(env!("CARGO_BIN_EXE_cluster-gossip"));
@@ -27,9 +27,12 @@ fn share_prints_the_command_that_undoes_a_lossy_write() {
         Stored::Text("-a 'b' $(c) \\".into()),
     ] {
         a.share(key, previous.clone()).unwrap();
-        let warning = stderr(&["-a", &seed, "share", "--for=1h", "--type=text", "--", key, "off"]);
+        let mut terminal =
+            in_terminal(&format!(r#"-a {seed} share --for=1h -ttext -- "-it's \$HOME" off"#));
+        let warning = std::io::read_to_string(terminal.0.stdout.take().unwrap()).unwrap();
         until("the write arrives", || shared(&a, key) == Some("off".into()));
-        let undo = warning.split_once("To undo this, run:\n").expect(&warning).1;
+        let undo = warning.split_once("To undo this, run:\r\n").expect(&warning).1;
+        let undo = undo.lines().next().unwrap();
         let undone = Command::new("sh").args(["-c", undo]).env("PATH", &path).output().unwrap();
         assert!(undone.status.success() && undone.stderr.is_empty(), "{undo}: {undone:?}");
         until("it is undone", || shared(&a, key).as_ref() == Some(&previous));
@@ -37,6 +40,34 @@ fn share_prints_the_command_that_undoes_a_lossy_write() {
     }
     for _renewal in 0..2 {
         assert_eq!(stderr(&["-a", &seed, "share", "banner", "sale", "--for=1h"]), "");
+    }
+}
+
+#[test]
+fn share_keeps_the_previous_value_out_of_logs() {
+    let shop = scripts::Shop::open();
+    shop.node.share("password", "hunter2").unwrap();
+    let output = shop.pipe("share password temporary --for=1h", "");
+    let printed = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
+    assert!(printed.contains("does not return") && !printed.contains("hunter2"), "{printed}");
+}
+
+#[cfg(unix)]
+#[test]
+fn only_the_owner_can_read_a_snapshot_or_a_backup() {
+    use std::os::unix::fs::PermissionsExt;
+
+    let (shop, folder) = (scripts::Shop::open(), Folder::new("modes"));
+    let readable = folder.write("readable", "");
+    std::fs::set_permissions(&readable, PermissionsExt::from_mode(0o644)).unwrap();
+    for (subcommand, path) in [
+        ("snapshot", folder.path("binary")),
+        ("snapshot --json", readable),
+        ("backup --stale", folder.path("backup")),
+    ] {
+        shop.text(&format!("{subcommand} {path}"));
+        let file = std::fs::metadata(path).unwrap();
+        assert!(file.len() > 0 && file.permissions().mode() & 0o777 == 0o600, "{subcommand}");
     }
 }
 

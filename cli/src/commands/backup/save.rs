@@ -1,16 +1,16 @@
 //! `backup`: writes the cluster's shared values to a file.
 
 use std::collections::BTreeMap;
-use std::fs::{self, File};
-use std::io::{self, Write};
+use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use clap::Args;
-use cluster_gossip::{Entry, Node, rename_file, sync_file};
+use cluster_gossip::{Entry, Node};
 use serde_json::json;
 
 use super::format::{Backup, Record};
+use crate::commands::common::files::{Mode, replace};
 use crate::commands::common::input::is_standard_stream;
 use crate::failure::{Failure, Outcome};
 use crate::options::{Access, Options};
@@ -58,7 +58,7 @@ pub fn save(options: &Options, out: &mut Output, args: &Save) -> Outcome {
         Some(old) => keep_if_mostly_lost(path, &old, &backup)?,
         None => None,
     };
-    replace(path, backup.render().as_bytes())
+    replace(path, backup.render().as_bytes(), Mode::Keep)
         .map_err(|e| Failure::Other(format!("cannot write {name}: {e}")))?;
     let text = format!("saved {} to {name}", count_of(count, "shared value"));
     let mut json = json!({ "file": name, "values": count });
@@ -84,9 +84,11 @@ fn keep_if_mostly_lost(path: &Path, old: &Backup, new: &Backup) -> Outcome<Optio
     copy.as_mut_os_string().push(format!(".{time}"));
     let loss = format!("the new backup lacks {lost} of the {total} values in {}", path.display());
     let name = copy.display();
-    fs::read(path).and_then(|content| replace(&copy, &content)).map_err(|error| {
-        Failure::Other(format!("{loss}, which was not replaced: cannot write {name}: {error}"))
-    })?;
+    fs::read(path).and_then(|content| replace(&copy, &content, Mode::Private)).map_err(
+        |error| {
+            Failure::Other(format!("{loss}, which was not replaced: cannot write {name}: {error}"))
+        },
+    )?;
     note(&format!(
         "warning: {loss}, so the previous backup is kept as {name}\nIf the cluster has lost these \
          values, restore that file. Otherwise delete it."
@@ -128,30 +130,4 @@ pub fn read_values(node: &Node, prefix: &str) -> Outcome<BTreeMap<String, Record
     }
     let pair = |entry: &Entry| Some((entry.key().to_owned(), Record::of(entry)?));
     Ok(entries.iter().filter_map(pair).collect())
-}
-
-/// Writes a file so that a failure or a crash leaves the previous backup intact.
-fn replace(path: &Path, content: &[u8]) -> io::Result<()> {
-    let existing = path.metadata().ok();
-    if existing.as_ref().is_some_and(|file| !file.is_file()) {
-        // A device or a pipe must not be replaced.
-        return fs::write(path, content);
-    }
-    let path = path.canonicalize().or_else(|_| std::path::absolute(path))?;
-    let mut temporary = path.clone().into_os_string();
-    // Process IDs repeat in containers, where a crashed run's file would block the next run.
-    temporary.push(format!(".{}.tmp", UNIX_EPOCH.elapsed().unwrap_or_default().as_nanos()));
-    let mut options = File::options();
-    #[cfg(unix)]
-    std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
-    let mut file = options.write(true).create_new(true).open(&temporary)?;
-    existing
-        .map_or(Ok(()), |existing| file.set_permissions(existing.permissions()))
-        .and_then(|()| file.write_all(content))
-        .and_then(|()| sync_file(&file))
-        .and_then(|()| rename_file(temporary.as_ref(), &path))
-        .inspect_err(|_| drop(fs::remove_file(&temporary)))?;
-    // Not every platform or file system can sync a directory.
-    let _ = path.parent().map(|directory| sync_file(&File::open(directory)?));
-    Ok(())
 }

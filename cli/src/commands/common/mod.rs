@@ -1,7 +1,9 @@
-//! Helpers that several subcommands share: reading values from arguments, files and JSON,
-//! running a user's shell command, printing the command that undoes a write, and serving metrics.
+//! Helpers that several subcommands share: reading values from arguments, files and JSON, writing
+//! files, running a user's shell command, printing the command that undoes a write, and serving
+//! metrics.
 
 pub mod exporter;
+pub mod files;
 pub mod input;
 pub mod json_value;
 pub mod shell;

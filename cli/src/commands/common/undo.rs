@@ -1,5 +1,7 @@
 //! The command that restores a shared value, for a POSIX shell.
 
+use std::io::{IsTerminal, stderr};
+
 use cluster_gossip::{Entry, Value};
 
 use crate::options::Access;
@@ -12,8 +14,13 @@ const VALUE_MAX: usize = 4096;
 /// The settings whose values must not appear in a log.
 const SECRETS: [&str; 2] = ["secret", "keys"];
 
-/// A sentence with the `share` command that writes `previous` again.
+/// A sentence with the `share` command that writes `previous` again, for standard error.
 pub fn advice(access: &Access, previous: &Entry, value: &Value) -> String {
+    // Anything but a terminal may be a log, and a value may be a credential.
+    if !stderr().is_terminal() {
+        return "The previous value is printed only on a terminal. To undo this, restore a backup."
+            .into();
+    }
     let bytes = raw_bytes(Some(value.clone()));
     if bytes.len() > VALUE_MAX {
         return "The previous value is too long to print. To undo this, restore a backup.".into();
