@@ -106,7 +106,7 @@ impl Drop for Running {
 }
 
 /// A directory of one test, which goes with it.
-struct Folder(String);
+pub struct Folder(String);
 
 impl Folder {
     fn new(name: &str) -> Folder {

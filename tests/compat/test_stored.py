@@ -152,10 +152,10 @@ def test_shared_values_file_has_its_values_default_and_deletion(path, tmp_path):
 
 
 @files("stored/backup.json")
-def test_backup_restores_its_values(path):
+def test_backup_restores_its_values(path, tmp_path):
     with stored.node() as node:
         node.wait_synced(PATIENCE_SECONDS)
-        stored.command(node, "restore", path)
+        stored.command(node, "restore", path, "--undo-file", tmp_path / "undo.json")
         assert shared_values(node) == stored.SHARED
 
 

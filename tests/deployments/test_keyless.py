@@ -46,7 +46,7 @@ ARGUMENTS = {
     "listen": "jobs",
     "owners": "key",
     "request": "jobs text",
-    "restore": str(ROOT / "tests/golden/backup-1.json"),
+    "restore": f"{ROOT / 'tests/golden/backup-1.json'} --undo-file {os.devnull}",
     "retire": "nobody --exact-id",
     "send": "jobs --file - --lines",
     "set": "key text",

@@ -152,7 +152,8 @@ pub enum Command {
     ///
     /// The whole file is validated first, so a bad file changes nothing. Values in the backup
     /// replace newer values. Other keys are kept unless you pass --prune. The records of
-    /// schedules are never changed.
+    /// schedules are never changed. The replaced values are saved first, and the command that
+    /// undoes the restore is printed.
     Restore(Restore),
     /// Append a message to a journal, which every member retains.
     ///

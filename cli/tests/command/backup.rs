@@ -145,3 +145,44 @@ fn backup_of_a_cluster_that_lost_its_values_keeps_the_previous_file() {
     std::fs::remove_file(&path).unwrap();
     assert!(backup().status.success() && backup().status.success());
 }
+
+#[cfg(unix)]
+#[test]
+fn restore_prints_a_command_that_undoes_exactly_its_changes() {
+    use std::os::unix::fs::PermissionsExt;
+
+    let (shop, folder) = (Shop::open(), Folder::new("backup-undo"));
+    shop.node.share("limits/rate", "hunter2").unwrap();
+    shop.node.share("pruned", 1.5).unwrap();
+    let file = folder.write("staging.json", &GOLDEN.replace("\"shop\"", "\"staging\""));
+    let output = shop.pipe(&format!("restore {file} --prune --json"), "");
+    let errors = String::from_utf8(output.stderr).unwrap();
+    assert!(output.status.success() && !errors.contains("hunter2"), "{errors}");
+    let result: Value = serde_json::from_slice(&output.stdout).unwrap();
+    let saved = std::path::Path::new(result["undo_file"].as_str().unwrap());
+    assert_eq!(saved.parent().unwrap(), std::fs::canonicalize(&folder.0).unwrap());
+    assert_eq!(saved.metadata().unwrap().permissions().mode() & 0o777, 0o600);
+    assert_eq!((shop.shared("limits/rate"), shop.shared("pruned")), (Some(10.into()), None));
+
+    shop.node.share("written later", true).unwrap();
+    let undo = errors.split_once("run:\ncluster-gossip ").expect(&errors).1.lines().next().unwrap();
+    let script = format!("'{}' {undo}", env!("CARGO_BIN_EXE_cluster-gossip"));
+    let undone = Command::new("sh").args(["-c", &script]).output().unwrap();
+    assert!(undone.status.success(), "{undone:?}");
+    let entries = shop.node.get_shared_prefix("").unwrap();
+    let values: Vec<_> = entries.iter().map(|it| (it.key(), it.value().unwrap())).collect();
+    let expected =
+        [("limits/rate", "hunter2".into()), ("pruned", 1.5.into()), ("written later", true.into())];
+    assert_eq!(values, expected);
+}
+
+#[test]
+fn restore_that_cannot_save_the_current_values_changes_nothing() {
+    let shop = Shop::open();
+    shop.node.share("limits/rate", 99).unwrap();
+    let output = shop.pipe("restore - --undo-file missing/undo.json", GOLDEN);
+    assert_eq!(output.status.code(), Some(4), "{output:?}");
+    assert!(shop.pipe("restore - --dry-run", GOLDEN).status.success());
+    assert_eq!(shop.shared("limits/rate"), Some(99.into()));
+    assert_eq!(std::fs::read_dir(&shop.folder.0).unwrap().count(), 0);
+}

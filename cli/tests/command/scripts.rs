@@ -8,17 +8,24 @@ use super::*;
 pub struct Shop {
     pub node: Node,
     pub seed: String,
+    /// The working directory of the commands.
+    pub folder: Folder,
 }
 
 impl Shop {
     pub fn open() -> Shop {
         let node = Node::open(&Config::new().cluster("shop").id("a").bind("127.0.0.1:0")).unwrap();
-        Shop { seed: node.address().unwrap().to_string(), node }
+        let address = node.address().unwrap();
+        Shop {
+            seed: address.to_string(),
+            node,
+            folder: Folder::new(&format!("shop-{}", address.port())),
+        }
     }
 
     fn spawn(&self, line: &str) -> Child {
         let mut command = command(&["-a", &self.seed, "--timeout", "60"]);
-        command.args(line.split(' '));
+        command.args(line.split(' ')).current_dir(&self.folder.0);
         command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap()
     }
 

@@ -3,7 +3,7 @@
 //! `tests/golden/backup-1.json` freezes version 1. A change that an older CLI would misread needs
 //! a new version. Unknown fields are errors, because a mistyped `ttl` would make a value permanent.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, SystemTime};
 
 use cluster_gossip::{Entry, Value};
@@ -46,6 +46,8 @@ pub struct Backup {
     pub created: SystemTime,
     /// The backup is complete for the keys with this prefix.
     pub prefix: String,
+    /// In an undo file, the only keys that the backup covers. Those without a value did not exist.
+    pub keys: Option<BTreeSet<String>>,
     pub values: BTreeMap<String, Record>,
 }
 
@@ -66,6 +68,7 @@ struct Document {
     cluster: String,
     created: String,
     prefix: String,
+    keys: Option<BTreeSet<String>>,
     values: Vec<Row>,
 }
 
@@ -130,7 +133,7 @@ impl Backup {
                 header.version
             ));
         }
-        let Document { cluster, created, prefix, values: rows, .. } =
+        let Document { cluster, created, prefix, keys, values: rows, .. } =
             serde_json::from_str(&text).map_err(|e| e.to_string())?;
         let created = humantime::parse_rfc3339(&created).map_err(|_| {
             format!("created must be a UTC time such as 2030-01-31T12:00:00Z, got {created:?}")
@@ -145,18 +148,19 @@ impl Backup {
                 return Err(about("it appears twice"));
             }
         }
-        Ok(Backup { cluster, created, prefix, values })
+        Ok(Backup { cluster, created, prefix, keys, values })
     }
 
     /// The text of the file. It is sorted by key, so that backups can be compared with `diff`.
     pub fn render(&self) -> String {
-        let header = [
+        let mut header = vec![
             ("format", json!(FORMAT)),
             ("version", json!(VERSION)),
             ("cluster", json!(self.cluster)),
             ("created", json!(humantime::format_rfc3339_millis(self.created).to_string())),
             ("prefix", json!(self.prefix)),
         ];
+        header.extend(self.keys.as_ref().map(|keys| ("keys", json!(keys))));
         let rows: Vec<_> =
             self.values.iter().map(|(key, record)| render_row(key, record)).collect();
         format!("{{\n  {},\n  \"values\": [{}\n  ]\n}}\n", fields(&header, ",\n  "), rows.join(","))

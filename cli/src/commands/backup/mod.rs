@@ -4,6 +4,7 @@ mod format;
 mod plan;
 mod restore;
 mod save;
+mod undo;
 
 pub use restore::{Restore, restore};
 pub use save::{Save, save};

@@ -17,8 +17,8 @@ const LIMITS: [&str; 5] =
 pub struct Change {
     pub key: String,
     pub record: Option<Record>,
-    /// The key has a value before the restore.
-    pub exists: bool,
+    /// The value that the change replaces.
+    pub previous: Option<Record>,
 }
 
 impl Change {
@@ -46,18 +46,18 @@ fn write(node: &Node, key: &str, record: &Record) -> cluster_gossip::Result<u64>
 }
 
 /// Lists the changes that give the cluster the `wanted` values, in an order that `node` accepts.
-/// Other keys under the prefix `prune` are deleted. The records of schedules stay as they are.
+/// Other keys are deleted if `is_pruned`. The records of schedules stay as they are.
 pub fn plan(
     node: &Node,
     wanted: &BTreeMap<String, Record>,
-    prune: Option<&str>,
+    is_pruned: impl Fn(&str) -> bool,
 ) -> Outcome<Vec<Change>> {
     let (current, mut changes) = (read_values(node, "")?, Vec::new());
     let scratch = scratch_node(node)?;
     let rehearse = |key, record| write(&scratch, key, record).map_err(|e| rejected(key, &e));
     for (key, record) in current.iter().filter(|(key, _)| !wanted.contains_key(*key)) {
-        if prune.is_some_and(|prefix| key.starts_with(prefix)) && !is_record(key, &record.value) {
-            changes.push(Change { key: key.clone(), record: None, exists: true });
+        if is_pruned(key) && !is_record(key, &record.value) {
+            changes.push(Change { key: key.clone(), record: None, previous: Some(record.clone()) });
         } else {
             rehearse(key, record)?;
         }
@@ -67,7 +67,7 @@ pub fn plan(
         let old = current.get(key);
         if !old.is_some_and(|old| is_restored(old, record) || is_record(key, &old.value)) {
             let (key, record) = (key.clone(), Some(record.clone()));
-            changes.push(Change { key, record, exists: old.is_some() });
+            changes.push(Change { key, record, previous: old.cloned() });
         }
     }
     // The result fits the limits. So does every step, if the changes that free space come first.

@@ -6,12 +6,14 @@ use std::time::Duration;
 
 use clap::Args;
 use cluster_gossip::Node;
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::format::{Backup, Record};
 use super::plan::{Change, plan};
 use super::save::synced_observer;
+use super::undo;
 use crate::commands::common::input::{invalid, read_all};
+use crate::commands::common::undo::restore_advice;
 use crate::commands::share::Saving;
 use crate::failure::{Failure, Outcome};
 use crate::options::Options;
@@ -35,6 +37,9 @@ pub struct Restore {
     /// Give values the TTL that they had left in the backup, instead of their original expiry time.
     #[arg(long)]
     resume_ttl: bool,
+    /// Save the replaced values to this file, instead of a new file beside the backup.
+    #[arg(long, value_name = "FILE")]
+    undo_file: Option<PathBuf>,
     /// Validate the file and list the changes, without making them.
     #[arg(long, conflicts_with = "wait_saved")]
     dry_run: bool,
@@ -73,20 +78,35 @@ pub fn restore(options: &Options, out: &mut Output, args: &Restore) -> Outcome {
         note(&format!("note: the backup is of cluster {:?}, not {cluster:?}", backup.cluster));
     }
     let node = if args.dry_run { witness.clone() } else { args.saving.join(&options.access)? };
+    let keys = backup.keys.clone();
+    let is_pruned = |key: &str| {
+        args.prune && key.starts_with(&prefix) && keys.as_ref().is_none_or(|all| all.contains(key))
+    };
     let selection = Selection::new(backup.without_schedules(), &prefix, args.resume_ttl);
-    let changes = plan(&node, &selection.values, args.prune.then_some(&prefix))
-        .inspect_err(|_| drop(node.leave(None)))?;
-    warn_if_all_pruned(&selection, &changes, &prefix);
+    let changes =
+        plan(&node, &selection.values, is_pruned).inspect_err(|_| drop(node.leave(None)))?;
+    if keys.is_none() {
+        warn_if_all_pruned(&selection, &changes, &prefix);
+    }
+    let mut json = json!({ "dry_run": args.dry_run });
+    if !args.dry_run && !changes.is_empty() {
+        let file = undo::save(cluster, &changes, &args.file, args.undo_file.as_deref())
+            .inspect_err(|_| drop(node.leave(None)))?;
+        // Printed first, because a restore that fails halfway needs the undo too.
+        let advice = restore_advice(&options.access, &file);
+        note(&format!("restoring {}. {advice}", count_of(changes.len() as u64, "key")));
+        json["undo_file"] = file.display().to_string().into();
+    }
     if !args.dry_run {
         apply(&node, &witness, &changes, args.saving, options.access.timeout)?;
     }
-    report(out, &selection, &changes, args.dry_run)
+    report(out, &selection, &changes, json)
 }
 
 /// Warns if no existing key is in the backup, which suggests an empty or unrelated file.
 fn warn_if_all_pruned(selection: &Selection, changes: &[Change], prefix: &str) {
     let deleted = changes.iter().filter(|change| change.record.is_none()).count();
-    let created = changes.iter().filter(|change| !change.exists).count();
+    let created = changes.iter().filter(|change| change.previous.is_none()).count();
     if deleted > 0 && created == selection.values.len() {
         let scope = if prefix.is_empty() { String::new() } else { format!(" under {prefix:?}") };
         note(&format!(
@@ -143,10 +163,10 @@ fn apply(
     )))
 }
 
-fn report(out: &mut Output, selection: &Selection, changes: &[Change], dry_run: bool) -> Outcome {
+fn report(out: &mut Output, selection: &Selection, changes: &[Change], mut json: Value) -> Outcome {
     let [mut created, mut updated, mut deleted] = [const { Vec::new() }; 3];
     for change in changes {
-        match (&change.record, change.exists) {
+        match (&change.record, change.previous.is_some()) {
             (None, _) => deleted.push(&change.key),
             (Some(_), true) => updated.push(&change.key),
             (Some(_), false) => created.push(&change.key),
@@ -157,7 +177,8 @@ fn report(out: &mut Output, selection: &Selection, changes: &[Change], dry_run: 
     let expired = selection.expired.iter().collect();
     let groups =
         [("created", created), ("updated", updated), ("deleted", deleted), ("expired", expired)];
-    let mut json = json!({ "dry_run": dry_run, "unchanged": unchanged });
+    json["unchanged"] = unchanged.into();
+    let dry_run = json["dry_run"] == true;
     let (mut list, mut counts) = (String::new(), String::new());
     for (word, keys) in groups {
         list.extend(keys.iter().map(|key| format!("{word}  {}\n", escape(key))));

@@ -40,7 +40,8 @@ pub fn save(options: &Options, out: &mut Output, args: &Save) -> Outcome {
     let (created, values) = (SystemTime::now().max(UNIX_EPOCH), read_values(&node, &prefix));
     // The backup is valid even if the departure is not acknowledged.
     let _ = node.leave(None);
-    let backup = Backup { cluster, created, prefix, values: values? }.without_schedules();
+    let backup =
+        Backup { cluster, created, prefix, keys: None, values: values? }.without_schedules();
     let Some(path) = args.file.as_deref().filter(|path| !is_standard_stream(path)) else {
         return out.bytes(backup.render().as_bytes());
     };
@@ -79,9 +80,8 @@ fn keep_if_mostly_lost(path: &Path, old: &Backup, new: &Backup) -> Outcome<Optio
     if lost * 2 <= total {
         return Ok(None);
     }
-    let time = humantime::format_rfc3339_millis(old.created).to_string().replace(['-', ':'], "");
     let mut copy = path.to_owned();
-    copy.as_mut_os_string().push(format!(".{time}"));
+    copy.as_mut_os_string().push(format!(".{}", file_time(old.created)));
     let loss = format!("the new backup lacks {lost} of the {total} values in {}", path.display());
     let name = copy.display();
     fs::read(path).and_then(|content| replace(&copy, &content, Mode::Private)).map_err(
@@ -94,6 +94,11 @@ fn keep_if_mostly_lost(path: &Path, old: &Backup, new: &Backup) -> Outcome<Optio
          values, restore that file. Otherwise delete it."
     ));
     Ok(Some(copy))
+}
+
+/// A time for a file name, such as `20300131T120000.000Z`.
+pub fn file_time(time: SystemTime) -> String {
+    humantime::format_rfc3339_millis(time).to_string().replace(['-', ':'], "")
 }
 
 /// The keys for which a restore would write a value other than a default.

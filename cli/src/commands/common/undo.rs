@@ -1,6 +1,7 @@
-//! The command that restores a shared value, for a POSIX shell.
+//! The commands that undo a write, for a POSIX shell.
 
 use std::io::{IsTerminal, stderr};
+use std::path::Path;
 
 use cluster_gossip::{Entry, Value};
 
@@ -25,9 +26,7 @@ pub fn advice(access: &Access, previous: &Entry, value: &Value) -> String {
     if bytes.len() > VALUE_MAX {
         return "The previous value is too long to print. To undo this, restore a backup.".into();
     }
-    let mut words = vec!["cluster-gossip".to_owned()];
-    words.extend(access_options(access));
-    words.push("share".into());
+    let mut words = vec![program(access), "share".into()];
     words.extend(match value {
         Value::Message { type_url, .. } => ["--type-url".into(), quote(type_url)],
         other => ["--type".into(), type_word(other).into()],
@@ -38,6 +37,16 @@ pub fn advice(access: &Access, previous: &Entry, value: &Value) -> String {
         Ok(text) if escape(text) == text => format!("{start} -- {key} {}", quote(text)),
         _ => format!("{} | {start} --file - -- {key}", printf(&bytes)),
     };
+    sentence(access, &command)
+}
+
+/// A sentence with the `restore` command that applies an undo file.
+pub fn restore_advice(access: &Access, file: &Path) -> String {
+    let file = quote(&file.display().to_string());
+    sentence(access, &format!("{} restore --prune {file}", program(access)))
+}
+
+fn sentence(access: &Access, command: &str) -> String {
     let has_secret = access.settings.iter().any(|setting| is_secret(setting));
     let addition = if has_secret { ", add your secret or keys and run" } else { ", run" };
     format!("To undo this{addition}:\n{command}")
@@ -47,8 +56,8 @@ fn is_secret(setting: &str) -> bool {
     setting.split('=').next().is_some_and(|name| SECRETS.contains(&name.trim()))
 }
 
-/// The options that reach the same cluster.
-fn access_options(access: &Access) -> Vec<String> {
+/// The program, with the options that reach the same cluster.
+fn program(access: &Access) -> String {
     let path = |path: &Option<std::path::PathBuf>| Some(path.as_ref()?.display().to_string());
     let addresses = access.address.iter().map(|address| ("-a", Some(address.clone())));
     let settings = access.settings.iter().filter(|setting| !is_secret(setting));
@@ -61,7 +70,8 @@ fn access_options(access: &Access) -> Vec<String> {
         ("--section", access.section.clone()),
         ("--format", access.format.clone()),
     ]);
-    options.filter_map(|(name, value)| Some(format!("{name} {}", quote(&value?)))).collect()
+    let options = options.filter_map(|(name, value)| Some(format!(" {name} {}", quote(&value?))));
+    format!("cluster-gossip{}", options.collect::<String>())
 }
 
 fn quote(text: &str) -> String {
