@@ -47,6 +47,7 @@ fn parse() -> Result<Cli, clap::Error> {
     cli.options.access.is_timeout_given =
         matches.value_source("timeout") == Some(ValueSource::CommandLine);
     cli.options.access.is_candidate = matches.subcommand_name() == Some("lead");
+    cli.options.access.is_writer = cli.command.is_writer();
     cli.options.access.settings = options::all_settings(Cli::command())?;
     Ok(cli)
 }

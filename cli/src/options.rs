@@ -1,6 +1,7 @@
 //! Global options, and argument types that several subcommands share.
 
 use std::path::PathBuf;
+use std::sync::OnceLock;
 use std::time::Duration;
 
 use clap::{Arg, Args, Command};
@@ -28,7 +29,7 @@ pub struct Access {
     /// DNS name, dnssrv+NAME or file+PATH that lists all running members. It is also a seed.
     #[arg(long, value_name = "NAME", global = true)]
     pub registry: Option<String>,
-    /// Cluster name. Detected automatically, unless the cluster is encrypted.
+    /// Cluster name. Detected automatically, unless the cluster is encrypted or shares its hosts.
     #[arg(short, long, value_name = "NAME", global = true)]
     pub cluster: Option<String>,
     /// File with the cluster's encryption keys.
@@ -59,6 +60,12 @@ pub struct Access {
     /// Whether the command campaigns, and so needs the service's registry despite `address`.
     #[arg(skip)]
     pub is_candidate: bool,
+    /// Whether the command changes the cluster, and so must not guess which one is meant.
+    #[arg(skip)]
+    pub is_writer: bool,
+    /// The cluster that a writer has detected. All its nodes must join the same one.
+    #[arg(skip)]
+    pub detected_cluster: OnceLock<String>,
 }
 
 /// Returns every `-o` value of the command line, in order.

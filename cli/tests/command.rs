@@ -23,6 +23,8 @@ mod looks;
 mod messages;
 #[path = "command/monitoring.rs"]
 mod monitoring;
+#[path = "command/neighbors.rs"]
+mod neighbors;
 #[path = "command/owners.rs"]
 mod owners;
 #[path = "command/scripts.rs"]

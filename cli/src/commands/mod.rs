@@ -224,6 +224,16 @@ pub enum Command {
     Man,
 }
 
+impl Command {
+    /// Whether the command changes the cluster, sends to it, or takes work from it.
+    pub fn is_writer(&self) -> bool {
+        use Command::*;
+        matches!(self, Set(_) | Share(_) | Unshare { .. } | Restore(_) | Append(_))
+            || matches!(self, Send(_) | Request(_) | Listen(_) | Lead(_) | Agent(_))
+            || matches!(self, Ban(_) | Unban(_) | Retire(_))
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -12,6 +12,7 @@ use crate::output::progress::Progress;
 use crate::output::{note, time};
 use crate::session::guest::{self, COMMAND_TAG, Guest, TRANSIENT_TAG, given_seeds, with_any_port};
 use crate::session::interrupt::leave_on_signal;
+use crate::session::neighbors::{check_alone, several_clusters};
 use crate::session::no_access::explain;
 use crate::session::sources::{self, is_option, lacks_name};
 
@@ -38,14 +39,18 @@ fn request_name(seeds: &str, timeout: Duration) -> Receiver<BTreeSet<String>> {
     names
 }
 
-/// The name of the cluster at the first seed that answers, if the settings lack one.
+/// The name of the cluster at the first seed that answers, if the settings lack one. A command
+/// that changes the cluster also makes sure that there is no other.
 pub fn missing_name(
     config: &Config,
     access: &Access,
     spare: Option<&str>,
 ) -> Outcome<Option<String>> {
-    if !lacks_name(config, access)? {
+    if !lacks_name(config)? {
         return Ok(None);
+    }
+    if let Some(name) = access.detected_cluster.get() {
+        return Ok(Some(name.clone()));
     }
     // The node needs the rest of the time to find out why a seed is silent.
     let timeout = NAME_TIMEOUT.min(access.timeout / 2);
@@ -55,13 +60,20 @@ pub fn missing_name(
     let first = |names: Receiver<BTreeSet<String>>| {
         names.recv_timeout(deadline.saturating_duration_since(Instant::now())).ok()
     };
-    let of_seeds = request_name(&given_seeds(&config.get("seeds")?, spare), timeout);
-    let mut found = first(of_seeds).or_else(|| first(of_spare?)).unwrap_or_default();
-    if found.len() > 1 {
-        let text = format!("several clusters answer: {found:?}; choose one with --cluster NAME");
-        return Err(Failure::Usage(text));
+    let given = given_seeds(&config.get("seeds")?, spare);
+    let answer = first(request_name(&given, timeout)).map(|names| (given.as_str(), names));
+    let Some((seeds, mut names)) = answer.or_else(|| spare.zip(first(of_spare?))) else {
+        return Ok(None);
+    };
+    if names.len() > 1 {
+        return Err(several_clusters(&names));
     }
-    Ok(found.pop_first())
+    let name = names.pop_first().expect("an answer has a name");
+    if access.is_writer {
+        check_alone(seeds, &name, timeout)?;
+        access.detected_cluster.get_or_init(|| name.clone());
+    }
+    Ok(Some(name))
 }
 
 /// Sets `seal=off` for a member that would listen on loopback, if its local seed belongs to a

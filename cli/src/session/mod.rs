@@ -6,5 +6,6 @@ pub mod access;
 pub mod guest;
 pub mod handoff;
 pub mod interrupt;
+mod neighbors;
 pub mod no_access;
 pub mod sources;

@@ -97,9 +97,7 @@ pub fn has_keys(config: &Config) -> Outcome<bool> {
         || !config.get("keys_file")?.is_empty())
 }
 
-/// Whether a member must be asked for the name of the cluster. A sealed cluster does not answer
-/// that, and the default name was not chosen by the user.
-pub fn lacks_name(config: &Config, access: &Access) -> Outcome<bool> {
-    let is_given = access.cluster.is_some() || is_option(access, "cluster");
-    Ok(!is_given && !has_keys(config)? && config.get("cluster")? == Config::new().get("cluster")?)
+/// Whether a member must be asked for the cluster name. An encrypted cluster does not answer.
+pub fn lacks_name(config: &Config) -> Outcome<bool> {
+    Ok(!config.is_given("cluster") && !has_keys(config)?)
 }

@@ -5,6 +5,7 @@ use std::io;
 use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr, UdpSocket};
 use std::time::Duration;
 
+use crate::config::Config;
 use crate::config::ports::Ports;
 use crate::config::seed::SeedSource;
 use crate::error::{Error, Result, Status, shown};
@@ -77,6 +78,14 @@ pub fn cluster_names(address: &str, timeout: Duration) -> Result<BTreeSet<String
         }
     }
     Ok(BTreeSet::new())
+}
+
+impl Config {
+    /// The addresses at which [`cluster_names`] asks. For the CLI.
+    #[doc(hidden)]
+    pub fn seed_addresses(seed: &str) -> Result<Vec<SocketAddr>> {
+        addresses(seed).map_err(|why| Error::new(Status::InvalidArgument, why))
+    }
 }
 
 fn only_name(address: &str, mut names: BTreeSet<String>) -> Result<Option<String>> {

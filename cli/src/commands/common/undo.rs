@@ -62,7 +62,7 @@ fn program(access: &Access) -> String {
     let addresses = access.address.iter().map(|address| ("-a", Some(address.clone())));
     let settings = access.settings.iter().filter(|setting| !is_secret(setting));
     let options = addresses.chain(settings.map(|setting| ("-o", Some(setting.clone())))).chain([
-        ("-c", access.cluster.clone()),
+        ("-c", access.cluster.as_ref().or(access.detected_cluster.get()).cloned()),
         ("--registry", access.registry.clone()),
         ("--keys-file", access.keys_file.clone()),
         ("--config", path(&access.config)),
