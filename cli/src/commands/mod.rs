@@ -137,7 +137,8 @@ pub enum Command {
     /// Write a shared value, which remains after the CLI exits.
     ///
     /// Succeeds once a majority of the members has the value, including at least one member that
-    /// can keep it after the CLI leaves.
+    /// can keep it after the CLI leaves. An existing key keeps its type. For a new key, a boolean or
+    /// a number needs --type.
     Share(NewValue),
     /// Delete a shared value, regardless of which member wrote it.
     Unshare {

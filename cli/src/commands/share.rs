@@ -59,12 +59,13 @@ pub fn share(options: &Options, out: &mut Output, new: &NewValue) -> Outcome {
     let access = &options.access;
     let keeps_type = !new.input.has_type() && !new.default;
     // Invalid input fails before the command connects, unless its type depends on the cluster.
-    let value = (!keeps_type).then(|| new.input.read()).transpose()?;
+    let value = (!keeps_type).then(|| new.input.read_first()).transpose()?;
     let witness = witness(access)?;
     let previous = witness.get_shared(&new.key).ok().flatten();
     let value = match (value, previous.as_ref().and_then(Entry::value)) {
         (Some(value), _) => value,
-        (None, None | Some(Value::Text(_))) => new.input.read()?,
+        (None, None) => new.input.read_first()?,
+        (None, Some(Value::Text(_))) => new.input.read()?,
         (None, Some(current)) => new.input.read_like(&current)?,
     };
     let warning = previous.and_then(|previous| warning(access, new, &previous));

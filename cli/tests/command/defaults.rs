@@ -85,6 +85,37 @@ fn share_keeps_the_type_of_a_key() {
 }
 
 #[test]
+fn share_refuses_a_bare_boolean_or_number_for_a_new_key() {
+    let shop = scripts::Shop::open();
+    for (value, kind) in [("false", "bool"), ("False", "bool"), ("0", "int"), ("-0.5", "double")] {
+        for line in [format!("share k {value}"), format!("share --default k {value}")] {
+            assert!(shop.errors(&line, 2).contains(&format!("add --type {kind}")), "{line}");
+        }
+    }
+    assert_eq!(shop.pipe("share k --file -", "false\n").status.code(), Some(2));
+    assert_eq!(shop.shared("k"), None);
+    for (line, key, value) in [("a false -t text", "a", "false"), ("b infinity", "b", "infinity")] {
+        shop.text(&format!("share {line}"));
+        assert_eq!(shop.shared(key), Some(value.into()));
+    }
+}
+
+#[test]
+fn share_refuses_a_value_that_does_not_fit_the_key() {
+    let shop = scripts::Shop::open();
+    let message = Stored::Message { type_url: "a/b.C".into(), bytes: vec![8, 1] };
+    for (current, value) in [(message, "hi"), (7.into(), "0.25"), (true.into(), "2")] {
+        shop.node.share("k", current.clone()).unwrap();
+        shop.errors(&format!("share k {value}"), 2);
+        assert_eq!(shop.shared("k"), Some(current));
+    }
+    for (value, expected) in [("0", false), ("1", true), ("False", false)] {
+        shop.text(&format!("share k {value}"));
+        assert_eq!(shop.shared("k"), Some(expected.into()));
+    }
+}
+
+#[test]
 fn guest_takes_a_random_loopback_port() {
     let ([a, _b], seed) = cluster(&Config::new().cluster("cli-guest-port"));
     let mut listen = command(&["-a", &seed, "listen", "topic"]);

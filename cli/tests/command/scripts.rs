@@ -83,7 +83,7 @@ fn value_from_standard_input_is_read_back_raw() {
 #[test]
 fn argument_stays_a_string_and_gets_a_hint() {
     let shop = Shop::open();
-    for (value, hint) in [("true", "--type bool"), ("-", "--file -")] {
+    for (value, hint) in [("-", "--file -"), ("true", "--type bool")] {
         assert!(shop.errors(&format!("share k {value}"), 0).contains(hint));
         assert_eq!(shop.shared("k"), Some(value.into()));
     }

@@ -25,7 +25,7 @@ fn shared_value_outlives_the_command_until_it_is_deleted() {
     until("both have dropped it", || [&a, &b].map(held) == [None, None]);
     let (status, why) = failure(&with(&["unshare", "flags/limit"]));
     assert!(status == 1 && why.contains("flags/limit"), "{why}");
-    assert_eq!(failure(&with(&["share", "cluster:x", "1"])).0, 2);
+    assert_eq!(failure(&with(&["share", "cluster:x", "v"])).0, 2);
     assert_eq!(failure(&with(&["get", "--shared", "--member", "a"])).0, 2);
 }
 
@@ -79,11 +79,11 @@ fn file_of_a_service_is_used_only_with_wait_saved() {
     let path = folder.path("shared");
     let file = folder.write("conf", &format!("shared_file={path}"));
     let access = ["-a", &seed, "--timeout", "60", "--config", &file];
-    text(&[&access[..], &["share", "k", "1"]].concat());
+    text(&[&access[..], &["share", "k", "one"]].concat());
     assert!(!std::fs::exists(&path).unwrap());
-    text(&[&access[..], &["share", "k", "2", "--wait-saved"]].concat());
+    text(&[&access[..], &["share", "k", "two", "--wait-saved"]].concat());
     let restored = Node::open(&config.bind("127.0.0.1:0").shared_file(&path)).unwrap();
-    assert_eq!(restored.get_shared("k").unwrap().unwrap().value(), Some("2".into()));
+    assert_eq!(restored.get_shared("k").unwrap().unwrap().value(), Some("two".into()));
     restored.close().unwrap();
     let (status, why) = failure(&["-a", &seed, "--timeout", "60", "unshare", "k", "--wait-saved"]);
     assert!(status == 2 && why.contains("shared_file"), "{why}");

@@ -59,7 +59,11 @@ impl ValueType {
                 .map_err(|_| "the value is not UTF-8; convert it, or use --type bytes".into()),
             Kind::Int => scalar(&bytes, "a whole number").map(Value::Int),
             Kind::Double => scalar(&bytes, "a number").map(Value::Double),
-            Kind::Bool => scalar(&bytes, "true or false").map(Value::Bool),
+            Kind::Bool => match decode(&bytes)?.trim().to_ascii_lowercase().as_str() {
+                "0" | "false" => Ok(Value::Bool(false)),
+                "1" | "true" => Ok(Value::Bool(true)),
+                other => Err(format!("{:?} is not true or false", clip(other, 40))),
+            },
             Kind::Json => {
                 let text = decode(&bytes)?;
                 serde_json::from_str::<IgnoredAny>(&text)
@@ -147,9 +151,28 @@ impl Input {
         self.read_with(|bytes| self.value_type.parse(bytes))
     }
 
+    /// Reads the first value of a shared key. Its type binds later writes, and a reader may take
+    /// the text "false" for true, so text that spells another type needs an explicit `--type`.
+    pub fn read_first(&self) -> Outcome<Value> {
+        if self.has_type() {
+            return self.read();
+        }
+        let value = self.read_with(|bytes| match self.value_type.parse(bytes)? {
+            Value::Text(text) => check_not_scalar(text.trim()).map(|()| Value::Text(text)),
+            other => Ok(other),
+        })?;
+        self.value.as_deref().into_iter().for_each(hint_at_intent);
+        Ok(value)
+    }
+
     /// Reads a value of the same type as `current`.
     pub fn read_like(&self, current: &Value) -> Outcome<Value> {
         let word = type_word(current);
+        if matches!(current, Value::Message { .. }) && self.file.is_none() {
+            let text = "the key holds a protobuf message; pass an encoded message with --file, or \
+                        change the key's type with --type";
+            return Err(Failure::Usage(text.into()));
+        }
         let value_type = ValueType {
             kind: Kind::from_str(word, false).ok(),
             type_url: match current {
@@ -167,6 +190,20 @@ impl Input {
             None => parse(self.value.clone().unwrap_or_default().into()).map_err(Failure::Usage),
         }
     }
+}
+
+fn check_not_scalar(text: &str) -> Result<(), String> {
+    let kind = match apparent_type(&text.to_ascii_lowercase()) {
+        Some(kind @ ("bool" | "int")) => kind,
+        // Rust also parses words such as "infinity" as numbers.
+        Some("double") if text.contains(|c: char| c.is_ascii_digit()) => "double",
+        _ => return Ok(()),
+    };
+    Err(format!(
+        "the type of {:?} is ambiguous, so nothing was changed; add --type {kind}, or --type text \
+         for a string",
+        clip(text, 40)
+    ))
 }
 
 /// An argument is always a literal string, which surprises users who expect type inference, or the
