@@ -89,6 +89,11 @@ fn failure(args: &[&str]) -> (i32, String) {
     (output.status.code().unwrap(), String::from_utf8(output.stderr).unwrap())
 }
 
+/// Standard error without the note that every write to a cluster without disks causes.
+fn without_disk_note(errors: &str) -> String {
+    errors.split_inclusive('\n').filter(|line| !line.contains("no member reports a disk")).collect()
+}
+
 fn until(what: &str, mut holds: impl FnMut() -> bool) {
     let start = Instant::now();
     while !holds() {

@@ -89,6 +89,7 @@ pub use coordination::delivery::Outcome;
 use coordination::heartbeat::Heartbeat;
 use coordination::latest::Latest;
 use coordination::leases::Leases;
+use coordination::receipts::Receipts;
 use coordination::registry::Registry;
 use coordination::retired::Retired;
 use coordination::roster::Roster;
@@ -167,6 +168,7 @@ pub struct Engine {
     leases: Leases,
     registry: Option<Box<Registry>>,
     retired: Retired,
+    receipts: Receipts,
     carrier: Carrier,
     path_faults: PathFaults,
     alerts: PublishedAlerts,
@@ -271,6 +273,7 @@ impl Engine {
             leases: Leases::default(),
             registry: Registry::new(&mut cx),
             retired: Retired::default(),
+            receipts: Receipts::default(),
             carrier: Carrier::default(),
             path_faults: PathFaults::default(),
             alerts: PublishedAlerts::default(),
@@ -347,6 +350,7 @@ impl Engine {
             if self.leases.is_active() && (news.has(News::CANDIDATES) || news.has(News::VIEW)) {
                 cx.store.review_seats(cx.now, cx.clocks.steady);
             }
+            self.receipts.on_news(cx, news);
             self.carrier.on_news(cx, news);
             self.readiness.on_news(cx, news);
             self.roster.iter().for_each(|roster| roster.on_news(cx, news));

@@ -30,6 +30,7 @@ timers! {
     Registry: "The registry is looked up.",
     Leases: "A lease is requested, renewed or lost.",
     Shared: "A shared value expires, or may need another carrier.",
+    Receipts: "A save that another member has requested may have ended.",
     Content: "Contents are compared with a peer.",
     Repair: "Entries that differ are requested again.",
     Backlog: "A large log is changed by another piece.",

@@ -38,10 +38,14 @@ pub mod key {
     /// The IDs of the dead members that an operator has just retired, separated by NUL bytes.
     pub const RETIRED: &str = "cluster:retired";
 
+    /// A request that some members save the shared values that this member has written.
+    pub const SAVE: &str = "cluster:save";
+    /// Present if the member saves shared values. It has the results of the current requests.
+    pub const SAVED: &str = "cluster:saved";
     /// All reserved keys.
-    pub const ALL: [&str; 15] = [
+    pub const ALL: [&str; 17] = [
         TOPOLOGY, HEARTBEAT, LEFT, BANNED, PATHS, NAME, ROSTER, VOTE, SHARES, VERSION, WARNINGS,
-        SEAL, GRACE, REGISTRY, RETIRED,
+        SEAL, GRACE, REGISTRY, RETIRED, SAVE, SAVED,
     ];
 }
 

@@ -27,6 +27,8 @@ impl News {
     pub(crate) const JOURNAL_QUESTIONS: News = News(32);
     /// A successor's mark has changed; see [`crate::store::shared::mark`].
     pub(crate) const MARKS: News = News(64);
+    /// A member's request to save the shared values has changed.
+    pub(crate) const SAVE_REQUESTS: News = News(128);
 
     pub(crate) fn has(self, kind: News) -> bool {
         self.0 & kind.0 != 0
@@ -40,7 +42,7 @@ enum Keys {
 }
 
 /// The reserved keys that services follow.
-const KEYS: [(Keys, News); 8] = [
+const KEYS: [(Keys, News); 9] = [
     (Keys::Prefix(SHARED_PREFIX), News::SHARED),
     (Keys::Exact(key::SHARES), News::MARKS),
     (Keys::Prefix(LEAD_PREFIX), News::CANDIDATES),
@@ -49,6 +51,7 @@ const KEYS: [(Keys, News); 8] = [
     (Keys::Exact(key::RETIRED), News::BANS),
     (Keys::Exact(key::ROSTER), News::ROSTER),
     (Keys::Exact(key::VOTE), News::ROSTER),
+    (Keys::Exact(key::SAVE), News::SAVE_REQUESTS),
 ];
 
 /// The news that a change of `key` is. `roster_key` is the one followed key that a setting names.

@@ -50,8 +50,6 @@ Later sources override earlier ones. Only `agent` takes its identity (id, name,
 tags, zone, weight, port, advertise, state_file and shared_file) from the file
 or the environment, so other commands can safely reuse a service's settings.
 
-A shared value survives a restart of all members only if they have a shared_file.
-
 A TIME takes a unit, as in 500ms, 5s or 1h30m. A bare number means seconds.
 
 Exit status: 0 success, 1 nothing found, 2 invalid arguments or settings,
@@ -136,9 +134,9 @@ pub enum Command {
     Set(NewEntry),
     /// Write a shared value, which remains after the CLI exits.
     ///
-    /// Succeeds once a majority of the members has the value, including at least one member that
-    /// can keep it after the CLI leaves. An existing key keeps its type. For a new key, a boolean or
-    /// a number needs --type.
+    /// Succeeds once a majority of the members has the value, and one member has saved it if any
+    /// member has a disk. An existing key keeps its type. For a new key, a boolean or a number
+    /// needs --type.
     Share(NewValue),
     /// Delete a shared value, regardless of which member wrote it.
     Unshare {

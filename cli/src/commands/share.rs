@@ -14,6 +14,7 @@ use crate::output::text::escape;
 use crate::output::{Output, note};
 use crate::session::access::{saving_member, transient_member, witness};
 use crate::session::handoff::{Handoff, confirm};
+use crate::session::saving::wait_for_any_disk;
 
 /// The options of `share`.
 #[derive(Args, Debug)]
@@ -33,12 +34,12 @@ pub struct NewValue {
     saving: Saving,
 }
 
-/// The option that makes a change durable.
+/// The option that chooses whose disk a change waits for.
 #[derive(Args, Clone, Copy, Debug)]
 pub struct Saving {
-    /// Also save the change to the shared_file of the settings, and wait until it is on disk.
+    /// Wait until the change is in the shared_file of the settings, instead of on a member's disk.
     #[arg(long)]
-    wait_saved: bool,
+    pub wait_saved: bool,
 }
 
 impl Saving {
@@ -47,10 +48,21 @@ impl Saving {
         if self.wait_saved { saving_member(access) } else { transient_member(access) }
     }
 
-    /// Waits until the change is on disk, if that was requested.
-    pub fn wait(self, node: &Node, timeout: Duration) -> Outcome {
-        let saved = if self.wait_saved { node.wait_saved(Some(timeout)) } else { Ok(()) };
-        saved.map_err(|e| Failure::Other(format!("the change is shared, but not saved: {e}")))
+    /// Waits until the change is on a disk. Returns false, after a note, if no member has one.
+    pub fn wait(self, node: &Node, timeout: Duration) -> Outcome<bool> {
+        if self.wait_saved {
+            let unsaved =
+                |e| Failure::Other(format!("the change is in effect, but not saved: {e}"));
+            return node.wait_saved(Some(timeout)).map(|()| true).map_err(unsaved);
+        }
+        let is_saved = wait_for_any_disk(node, timeout)?;
+        if !is_saved {
+            note(
+                "note: the change is in effect, but no member reports a disk for shared values, so \
+                 a restart of all members may undo it",
+            );
+        }
+        Ok(is_saved)
     }
 }
 
@@ -70,17 +82,18 @@ pub fn share(options: &Options, out: &mut Output, new: &NewValue) -> Outcome {
     };
     let warning = previous.and_then(|previous| warning(access, new, &previous));
     let how = new.time.map_or_else(SetOptions::new, |time| SetOptions::new().ttl(time));
-    let is_written =
+    let saved =
         publish(access, &witness, &new.key, (new.time, new.saving), |node| match new.default {
             true => node.share_default(&new.key, value),
             false => node.share_with(&new.key, value, how).map(Some),
         })?;
+    let is_written = saved.is_some();
     if let Some(warning) = warning.filter(|_| is_written) {
         note(&warning);
     }
     let outcome = if is_written { "is shared" } else { "has a value or was deleted; unchanged" };
     let text = format!("{} {outcome}", escape(&new.key));
-    out.result(&text, &json!({ "key": new.key, "shared": is_written }))
+    out.result(&text, &json!({ "key": new.key, "shared": is_written, "saved": saved }))
 }
 
 /// The warning about a write that loses more of `previous` than the user probably intends.
@@ -97,20 +110,22 @@ fn warning(access: &Access, new: &NewValue, previous: &Entry) -> Option<String> 
 /// Deletes a shared value.
 pub fn unshare(options: &Options, out: &mut Output, key: &str, saving: Saving) -> Outcome {
     let access = &options.access;
-    publish(access, &witness(access)?, key, (None, saving), |node| node.unshare(key).map(Some))?;
+    let saved = publish(access, &witness(access)?, key, (None, saving), |node| {
+        node.unshare(key).map(Some)
+    })?;
     let text = format!("{} is no longer shared", escape(key));
-    out.result(&text, &json!({ "key": key, "shared": false }))
+    out.result(&text, &json!({ "key": key, "shared": false, "saved": saved }))
 }
 
-/// Makes a change as a member, and leaves when the others will keep it. Returns whether
-/// `write` has changed something.
+/// Makes a change as a member, and leaves when the others will keep it. Returns whether the
+/// change is on a disk, or `None` if `write` has changed nothing.
 fn publish(
     access: &Access,
     witness: &Node,
     key: &str,
     (ttl, saving): (Option<Duration>, Saving),
     write: impl FnOnce(&Node) -> cluster_gossip::Result<Option<u64>>,
-) -> Outcome<bool> {
+) -> Outcome<Option<bool>> {
     let (node, timeout) = (saving.join(access)?, access.timeout);
     let mut handoff = Handoff::new(witness, &node);
     let outcome = match handoff.track(key, ttl, || write(&node)) {
@@ -119,13 +134,14 @@ fn publish(
         Err(e) if e.kind() == ErrorKind::NotFound => Err(Failure::NotFound(e.message().into())),
         Err(error) => Err(error.into()),
     };
-    let saved = saving.wait(&node, timeout);
+    let must_save = matches!(outcome, Ok(true)) || saving.wait_saved;
+    let saved = must_save.then(|| saving.wait(&node, timeout));
     let left = node.leave(None);
     let is_written = outcome?;
-    saved?;
-    left?;
     // A newcomer gets the change only from a member that carries it, and the next command of a
     // script is one. The change is safe already, so a late heir is no failure.
-    handoff.wait(timeout)?;
-    Ok(is_written)
+    let handed_off = left.map_err(Failure::from).and_then(|()| handoff.wait(timeout));
+    let saved = saved.transpose()?;
+    handed_off?;
+    Ok(saved.filter(|_| is_written))
 }

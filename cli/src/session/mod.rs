@@ -8,4 +8,5 @@ pub mod handoff;
 pub mod interrupt;
 mod neighbors;
 pub mod no_access;
+pub mod saving;
 pub mod sources;

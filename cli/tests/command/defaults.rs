@@ -11,7 +11,7 @@ fn shared(node: &Node, key: &str) -> Option<Stored> {
 fn stderr(args: &[&str]) -> String {
     let output = run(args);
     assert!(output.status.success(), "{args:?}: {output:?}");
-    String::from_utf8(output.stderr).unwrap()
+    without_disk_note(&String::from_utf8(output.stderr).unwrap())
 }
 
 #[cfg(target_os = "linux")]
@@ -34,7 +34,8 @@ fn share_on_a_terminal_prints_the_command_that_undoes_a_lossy_write() {
         let undo = warning.split_once("To undo this, run:\r\n").expect(&warning).1;
         let undo = undo.lines().next().unwrap();
         let undone = Command::new("sh").args(["-c", undo]).env("PATH", &path).output().unwrap();
-        assert!(undone.status.success() && undone.stderr.is_empty(), "{undo}: {undone:?}");
+        let errors = without_disk_note(&String::from_utf8_lossy(&undone.stderr));
+        assert!(undone.status.success() && errors.is_empty(), "{undo}: {undone:?}");
         until("it is undone", || shared(&a, key).as_ref() == Some(&previous));
         assert_eq!(a.get_shared(key).unwrap().unwrap().ttl(), None);
     }

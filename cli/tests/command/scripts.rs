@@ -88,7 +88,7 @@ fn argument_stays_a_string_and_gets_a_hint() {
         assert_eq!(shop.shared("k"), Some(value.into()));
     }
     shop.text("unshare k");
-    assert_eq!(shop.errors("share k true -t text --ttl 2h30m", 0), "");
+    assert_eq!(without_disk_note(&shop.errors("share k true -t text --ttl 2h30m", 0)), "");
 
     let words = |text: String| text.split_whitespace().collect::<Vec<_>>().join(" ");
     let piped = words(shop.text("get --shared"));

@@ -11,7 +11,10 @@ fn shared_value_outlives_the_command_until_it_is_deleted() {
 
     for limit in ["-5", "7"] {
         let result = json(&with(&["--json", "share", "flags/limit", limit, "-t", "int"]));
-        assert_eq!(result, serde_json::json!({ "key": "flags/limit", "shared": true }));
+        assert_eq!(
+            result,
+            serde_json::json!({ "key": "flags/limit", "shared": true, "saved": false })
+        );
         let values = json(&with(&["--json", "get", "flags/", "--prefix", "--shared"]));
         assert_eq!(values.as_array().unwrap().len(), 1, "{values}");
         assert_eq!(values[0]["value"].to_string(), limit);
@@ -87,4 +90,68 @@ fn file_of_a_service_is_used_only_with_wait_saved() {
     restored.close().unwrap();
     let (status, why) = failure(&["-a", &seed, "--timeout", "60", "unshare", "k", "--wait-saved"]);
     assert!(status == 2 && why.contains("shared_file"), "{why}");
+}
+
+/// A member that saves in a directory of `folder`.
+fn saver(folder: &Folder, id: &str, seeds: &[&str]) -> Node {
+    std::fs::create_dir(folder.path(id)).unwrap();
+    let config = Config::new().cluster("cli-disks").id(id).bind("127.0.0.1:0").seeds(seeds);
+    let node = Node::open(&config.shared_file(folder.path(&format!("{id}/shared")))).unwrap();
+    node.wait_synced(Some(LONG)).unwrap();
+    node
+}
+
+/// Makes a member's saves fail, even for root, by putting a file in the place of its directory.
+#[cfg(unix)]
+fn break_disk(folder: &Folder, id: &str) {
+    std::fs::rename(folder.path(id), folder.path(&format!("{id}.old"))).unwrap();
+    folder.write(id, "");
+}
+
+#[test]
+fn write_is_on_a_disk_when_the_command_exits() {
+    let folder = Folder::new("disk-saved");
+    let node = saver(&folder, "a", &[]);
+    let seed = node.address().unwrap().to_string();
+    let output = run(&["-a", &seed, "--timeout", "60", "--json", "share", "k", "unmistakable"]);
+    assert!(output.status.success() && output.stderr.is_empty(), "{output:?}");
+    assert_eq!(serde_json::from_slice::<Value>(&output.stdout).unwrap()["saved"], true);
+    let files = std::fs::read_dir(folder.path("a")).unwrap();
+    let mut contents = files.filter_map(|file| std::fs::read(file.unwrap().path()).ok());
+    assert!(contents.any(|bytes| String::from_utf8_lossy(&bytes).contains("unmistakable")));
+}
+
+#[cfg(unix)]
+#[test]
+fn write_fails_only_if_no_member_with_a_disk_can_save() {
+    let folder = Folder::new("disk-broken");
+    let a = saver(&folder, "a", &[]);
+    let seed = a.address().unwrap().to_string();
+    let with = |more: &[&'static str]| [&["-a", &seed, "--timeout", "60"], more].concat();
+    let backup = folder.path("backup.json");
+    text(&with(&["share", "k", "saved"]));
+    text(&[with(&["backup"]), vec![&backup]].concat());
+
+    break_disk(&folder, "a");
+    for (write, value) in [
+        (with(&["share", "k", "unsaved"]), Some("unsaved")),
+        (with(&["unshare", "k"]), None),
+        ([with(&["restore"]), vec![&backup]].concat(), Some("saved")),
+    ] {
+        let (status, why) = failure(&write);
+        assert!(status == 4 && why.contains("in effect, but no member has saved it"), "{why}");
+        assert!(why.contains("(a): ") && !why.contains("no answer"), "{why}");
+        assert_eq!(a.get_shared("k").unwrap().and_then(|it| it.value()), value.map(Into::into));
+    }
+    let _b = saver(&folder, "b", &[&seed]);
+    until("a knows of both disks", || a.get("cluster:saved").unwrap().len() == 2);
+    assert_eq!(json(&with(&["--json", "share", "k", "on b"]))["saved"], true);
+}
+
+#[test]
+fn write_succeeds_and_says_so_if_no_member_has_a_disk() {
+    let shop = scripts::Shop::open();
+    for line in ["share k v", "unshare k"] {
+        assert!(shop.errors(line, 0).contains("no member reports a disk"), "{line}");
+    }
 }

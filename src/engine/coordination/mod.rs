@@ -11,6 +11,7 @@ pub(in crate::engine) mod delivery;
 pub(in crate::engine) mod heartbeat;
 pub(in crate::engine) mod latest;
 pub(in crate::engine) mod leases;
+pub(in crate::engine) mod receipts;
 pub(in crate::engine) mod registry;
 pub(in crate::engine) mod retired;
 pub(in crate::engine) mod roster;

@@ -138,6 +138,7 @@ impl Engine {
             Timer::Admission => self.joining.newcomers.on_timeout(cx),
             Timer::Delivery => self.deliveries.on_timeout(cx),
             Timer::Messages => self.messaging.on_timeout(cx),
+            Timer::Receipts => self.receipts.update(cx),
             Timer::Announcement => self.announcement.on_timeout(cx),
             // The lifecycle advances at the end of every call.
             Timer::Leave => {}

@@ -98,7 +98,8 @@ pub fn restore(options: &Options, out: &mut Output, args: &Restore) -> Outcome {
         json["undo_file"] = file.display().to_string().into();
     }
     if !args.dry_run {
-        apply(&node, &witness, &changes, args.saving, options.access.timeout)?;
+        let saved = apply(&node, &witness, &changes, args.saving, options.access.timeout)?;
+        json["saved"] = saved.into();
     }
     report(out, &selection, &changes, json)
 }
@@ -127,14 +128,15 @@ fn common_scope(saved: &str, chosen: &str) -> Outcome<String> {
     }
 }
 
-/// Makes the changes, and leaves once other members have taken all of them over.
+/// Makes the changes, and leaves once other members have taken all of them over. Returns whether
+/// they are on a disk, or `None` if there was nothing to change.
 fn apply(
     node: &Node,
     witness: &Node,
     changes: &[Change],
     saving: Saving,
     timeout: Duration,
-) -> Outcome {
+) -> Outcome<Option<bool>> {
     // Ctrl-C must not leave half a restore behind. Every wait below has a timeout.
     Interrupt::catch()?;
     let mut handoff = Handoff::new(witness, node);
@@ -144,14 +146,15 @@ fn apply(
             let ttl = change.record.as_ref().and_then(|record| record.ttl);
             last = handoff.track(&change.key, ttl, || change.apply(node))?.or(last);
         }
-        last.map_or(Ok(()), |seq| confirm(node, seq, timeout))?;
-        saving.wait(node, timeout)
+        last.map_or(Ok(()), |seq| confirm(node, seq, timeout))
     };
     let written = write_all();
+    let must_save = written.is_ok() && (!changes.is_empty() || saving.wait_saved);
+    let saved = must_save.then(|| saving.wait(node, timeout));
     // The handoff below is the stronger proof, so an unacknowledged departure is no failure.
     let _ = flush_and_leave(node, timeout);
     let why = match written.and_then(|()| handoff.wait(timeout)).as_deref() {
-        Ok([]) => return Ok(()),
+        Ok([]) => return saved.transpose(),
         Ok(keys @ [first, ..]) => format!(
             "no member has taken over {}, such as {first:?}",
             count_of(keys.len() as u64, "key")

@@ -4,9 +4,11 @@ use std::net::SocketAddr;
 
 use super::Node;
 use crate::error::Result;
+use crate::model::keys::key;
 use crate::model::{Ban, BanOptions, NodeState};
 use crate::runtime::api::member::Member;
 use crate::runtime::host::clock;
+use crate::store::SetRequest;
 
 /// The cluster.
 impl Node {
@@ -120,6 +122,17 @@ impl Node {
     #[doc(hidden)]
     pub fn retire(&self, members: &[String]) -> Result<u64> {
         self.open_shared()?.with_engine(|engine, now| engine.retire(now, members))?
+    }
+
+    /// Asks these members to save this node's writes so far, and to publish the result under
+    /// `token` in their entry `cluster:saved`. For the CLI, which has no disk of its own.
+    ///
+    /// # Errors
+    /// Those of [`Node::set`].
+    #[doc(hidden)]
+    pub fn request_save(&self, token: &str, members: &[String]) -> Result<u64> {
+        let value = format!("{token}\0{}", members.join("\0"));
+        self.store()?.set_reserved(clock::now(), key::SAVE, SetRequest::bytes(value.as_bytes()))
     }
 
     /// Publishes a number that all members can read in the heartbeat of this node (key
