@@ -158,6 +158,9 @@ pub use runtime::api::cluster_names;
 // The CLI writes backups with these.
 #[doc(hidden)]
 pub use runtime::host::files::{rename_file, sync_file};
+// The CLI decodes text files as the library does.
+#[doc(hidden)]
+pub use runtime::host::text_file::decode_text;
 // The command hides keys in its messages with it.
 #[doc(hidden)]
 pub use seal::key::has_key;

@@ -66,6 +66,8 @@ fn value_from_standard_input_is_read_back_raw() {
     let message = Stored::Message { type_url: "a/b.C".into(), bytes: vec![8, 1] };
     for (option, input, stored, raw) in [
         ("-t text", &b"a\tb\r\n"[..], "a\tb\r\n".into(), &b"a\tb\r\n"[..]),
+        ("-t text", b"\xef\xbb\xbfa", "a".into(), b"a"),
+        ("-t text", b"\xff\xfe\xe9\0", "é".into(), "é".as_bytes()),
         ("-t bytes", b"\0\xff\n", Stored::Bytes(vec![0, 255, 10]), b"\0\xff\n"),
         ("-t int", b"-7\r\n", Stored::Int(-7), b"-7"),
         ("-t json", b"\xef\xbb\xbf[1.10]\n", Stored::Json("[1.10]".into()), b"[1.10]"),

@@ -1,5 +1,6 @@
 //! Reads a small text file that a person has saved.
 
+use std::borrow::Cow;
 use std::fs::File;
 use std::io::{self, Read};
 use std::path::Path;
@@ -11,7 +12,11 @@ const SIZE_MAX: u64 = 1 << 20;
 
 /// The text of the file, which may be secret.
 pub(crate) fn read(path: &Path) -> io::Result<Zeroizing<String>> {
-    let file = File::open(path)?;
+    read_open(File::open(path)?)
+}
+
+/// As [`read`], for a file that needs special options to be opened.
+pub(crate) fn read_open(file: File) -> io::Result<Zeroizing<String>> {
     // With room for all, so that no copy stays behind when it grows.
     let room = file.metadata()?.len().min(SIZE_MAX) as usize + 1;
     let mut bytes = Zeroizing::new(Vec::with_capacity(room));
@@ -19,31 +24,31 @@ pub(crate) fn read(path: &Path) -> io::Result<Zeroizing<String>> {
     if bytes.len() as u64 > SIZE_MAX {
         return Err(invalid(format!("it is larger than {SIZE_MAX} bytes")));
     }
-    decode(&bytes).map(Zeroizing::new)
+    let text = Zeroizing::new(decode_text(&bytes).map_err(invalid)?.into_owned());
+    if text.contains('\0') {
+        return Err(invalid("it contains NUL bytes; save it as UTF-8 text".into()));
+    }
+    Ok(text)
 }
 
 fn invalid(why: String) -> io::Error {
     io::Error::new(io::ErrorKind::InvalidData, why)
 }
 
-/// Reads UTF-8, or UTF-16 with a byte order mark, as Windows PowerShell writes it.
-fn decode(bytes: &[u8]) -> io::Result<String> {
-    let wide = |rest: &[u8], unit: fn([u8; 2]) -> u16| {
-        let (pairs, odd) = rest.as_chunks();
-        let text = char::decode_utf16(pairs.iter().map(|pair| unit(*pair)));
-        let text = text.collect::<Result<String, _>>().ok().filter(|_| odd.is_empty());
-        text.ok_or_else(|| invalid("it is not valid UTF-16; save it as UTF-8".into()))
-    };
-    let text = match bytes {
-        [0xff, 0xfe, rest @ ..] => wide(rest, u16::from_le_bytes)?,
-        [0xfe, 0xff, rest @ ..] => wide(rest, u16::from_be_bytes)?,
-        _ => std::str::from_utf8(bytes).map(str::to_owned).map_err(|e| {
-            let line = bytes[..e.valid_up_to()].split(|byte| *byte == b'\n').count();
-            invalid(format!("line {line} is not valid UTF-8; save the file as UTF-8"))
-        })?,
-    };
-    if text.contains('\0') {
-        return Err(invalid("it contains NUL bytes; save it as UTF-8 text".into()));
+/// Decodes UTF-8, or UTF-16 with a byte order mark as Windows PowerShell writes it, and removes the
+/// mark. All text files of the library and the CLI go through this function.
+///
+/// # Errors
+/// The line that is malformed, and the remedy.
+pub fn decode_text(bytes: &[u8]) -> Result<Cow<'_, str>, String> {
+    let (text, encoding, is_malformed) = encoding_rs::UTF_8.decode(bytes);
+    if is_malformed {
+        let valid = text.split(char::REPLACEMENT_CHARACTER).next().unwrap_or_default();
+        let line = valid.split('\n').count();
+        return Err(format!(
+            "line {line} is not valid {}; save the file as UTF-8",
+            encoding.name()
+        ));
     }
     Ok(text)
 }
@@ -54,15 +59,19 @@ mod tests {
 
     #[test]
     fn decode_reads_unicode_and_names_other_encodings() {
-        for bytes in [&b"a=\xc3\xa9"[..], b"\xff\xfea\0=\0\xe9\0", b"\xfe\xff\0a\0=\0\xe9"] {
-            assert_eq!(decode(bytes).unwrap(), "a=é");
+        for bytes in [
+            &b"a=\xc3\xa9"[..],
+            b"\xef\xbb\xbfa=\xc3\xa9",
+            b"\xff\xfea\0=\0\xe9\0",
+            b"\xfe\xff\0a\0=\0\xe9",
+        ] {
+            assert_eq!(decode_text(bytes).unwrap(), "a=é");
         }
         for (bytes, why) in [
             (&b"a=1\nb=\xe9\n"[..], "line 2 is not valid UTF-8"),
-            (b"a\0=\0", "NUL bytes"),
-            (b"\xff\xfea", "not valid UTF-16"),
+            (b"\xff\xfea", "line 1 is not valid UTF-16"),
         ] {
-            assert!(decode(bytes).unwrap_err().to_string().contains(why), "{why}");
+            assert!(decode_text(bytes).unwrap_err().contains(why), "{why}");
         }
     }
 }

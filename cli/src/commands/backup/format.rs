@@ -6,12 +6,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, SystemTime};
 
-use cluster_gossip::{Entry, Value};
+use cluster_gossip::{Entry, Value, decode_text};
 use serde::Deserialize;
 use serde_json::json;
 use serde_json::value::RawValue;
 
-use crate::commands::common::input::decode;
 use crate::commands::common::json_value;
 use crate::output::schedules::is_record;
 use crate::output::text::{clip, json_text};
@@ -112,7 +111,7 @@ impl Backup {
     /// Reads a file. The error says what is wrong, and where.
     pub fn parse(bytes: &[u8]) -> Result<Backup, String> {
         let foreign = |why: &str| format!("not a file written by `cluster-gossip backup`: {why}");
-        let text = decode(bytes).map_err(|why| foreign(&why))?;
+        let text = decode_text(bytes).map_err(|why| foreign(&why))?;
         match text.trim_start().chars().next() {
             None => return Err("the file is empty".into()),
             Some('{') => {}

@@ -1,13 +1,12 @@
 //! Values to write, from an argument, a file or standard input.
 
-use std::borrow::Cow;
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, Read};
 use std::path::{Path, PathBuf};
 use std::sync::mpsc::{Receiver, RecvTimeoutError, sync_channel};
 
 use clap::{Args, ValueEnum};
-use cluster_gossip::Value;
+use cluster_gossip::{Value, decode_text};
 use serde::de::IgnoredAny;
 
 use crate::failure::{Failure, Outcome};
@@ -47,6 +46,10 @@ pub struct ValueType {
 }
 
 impl ValueType {
+    fn is_text(&self) -> bool {
+        self.type_url.is_none() && matches!(self.kind, None | Some(Kind::Text))
+    }
+
     /// Converts input to a value. Strings and binary values keep every byte.
     pub fn parse(&self, bytes: Vec<u8>) -> Result<Value, String> {
         if let Some(type_url) = self.type_url.clone() {
@@ -59,13 +62,13 @@ impl ValueType {
                 .map_err(|_| "the value is not UTF-8; convert it, or use --type bytes".into()),
             Kind::Int => scalar(&bytes, "a whole number").map(Value::Int),
             Kind::Double => scalar(&bytes, "a number").map(Value::Double),
-            Kind::Bool => match decode(&bytes)?.trim().to_ascii_lowercase().as_str() {
+            Kind::Bool => match decode_text(&bytes)?.trim().to_ascii_lowercase().as_str() {
                 "0" | "false" => Ok(Value::Bool(false)),
                 "1" | "true" => Ok(Value::Bool(true)),
                 other => Err(format!("{:?} is not true or false", clip(other, 40))),
             },
             Kind::Json => {
-                let text = decode(&bytes)?;
+                let text = decode_text(&bytes)?;
                 serde_json::from_str::<IgnoredAny>(&text)
                     .map_err(|e| format!("{:?} is not valid JSON: {e}", clip(&text, 40)))?;
                 Ok(Value::Json(text.trim().to_owned()))
@@ -75,22 +78,8 @@ impl ValueType {
 }
 
 fn scalar<T: std::str::FromStr>(bytes: &[u8], expected: &str) -> Result<T, String> {
-    let text = decode(bytes)?;
+    let text = decode_text(bytes)?;
     text.trim().parse().map_err(|_| format!("{:?} is not {expected}", clip(text.trim(), 40)))
-}
-
-/// Decodes UTF-8 with an optional byte order mark, or the UTF-16 that Windows PowerShell writes.
-pub fn decode(bytes: &[u8]) -> Result<Cow<'_, str>, String> {
-    let utf16 = |bytes: &[u8], unit: fn([u8; 2]) -> u16| {
-        let (pairs, []) = bytes.as_chunks() else { return None };
-        String::from_utf16(&pairs.iter().copied().map(unit).collect::<Vec<_>>()).ok()
-    };
-    let text = match bytes {
-        [0xff, 0xfe, rest @ ..] => utf16(rest, u16::from_le_bytes).map(Cow::Owned),
-        [0xfe, 0xff, rest @ ..] => utf16(rest, u16::from_be_bytes).map(Cow::Owned),
-        [0xef, 0xbb, 0xbf, rest @ ..] | rest => str::from_utf8(rest).ok().map(Cow::Borrowed),
-    };
-    text.ok_or_else(|| "the content is not UTF-8 or UTF-16 text".into())
 }
 
 /// Whether a path argument stands for standard input or output.
@@ -125,6 +114,16 @@ pub fn read_all(path: &Path) -> Outcome<Vec<u8>> {
     Ok(bytes)
 }
 
+/// The content of `--file`. A text file is converted to UTF-8 without a byte order mark.
+fn read_file(path: &Path, is_text: bool) -> Outcome<Vec<u8>> {
+    let bytes = read_all(path)?;
+    if !is_text {
+        return Ok(bytes);
+    }
+    let text = decode_text(&bytes).map_err(|why| invalid(path, why + ", or use --type bytes"))?;
+    Ok(text.into_owned().into_bytes())
+}
+
 /// The arguments that provide one value.
 #[derive(Args, Debug)]
 pub struct Input {
@@ -148,7 +147,7 @@ impl Input {
         if let Some(text) = self.value.as_ref().filter(|_| !self.has_type()) {
             hint_at_intent(text);
         }
-        self.read_with(|bytes| self.value_type.parse(bytes))
+        self.read_with(self.value_type.is_text(), |bytes| self.value_type.parse(bytes))
     }
 
     /// Reads the first value of a shared key. Its type binds later writes, and a reader may take
@@ -157,7 +156,7 @@ impl Input {
         if self.has_type() {
             return self.read();
         }
-        let value = self.read_with(|bytes| match self.value_type.parse(bytes)? {
+        let value = self.read_with(true, |bytes| match self.value_type.parse(bytes)? {
             Value::Text(text) => check_not_scalar(text.trim()).map(|()| Value::Text(text)),
             other => Ok(other),
         })?;
@@ -181,12 +180,16 @@ impl Input {
             },
         };
         let explain = |why| format!("{why}, and the key has the type {word}; --type changes it");
-        self.read_with(|bytes| value_type.parse(bytes).map_err(explain))
+        self.read_with(value_type.is_text(), |bytes| value_type.parse(bytes).map_err(explain))
     }
 
-    fn read_with(&self, parse: impl Fn(Vec<u8>) -> Result<Value, String>) -> Outcome<Value> {
+    fn read_with(
+        &self,
+        is_text: bool,
+        parse: impl Fn(Vec<u8>) -> Result<Value, String>,
+    ) -> Outcome<Value> {
         match &self.file {
-            Some(path) => parse(read_all(path)?).map_err(|e| invalid(path, e)),
+            Some(path) => parse(read_file(path, is_text)?).map_err(|e| invalid(path, e)),
             None => parse(self.value.clone().unwrap_or_default().into()).map_err(Failure::Usage),
         }
     }

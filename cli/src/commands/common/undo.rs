@@ -35,6 +35,10 @@ pub fn advice(access: &Access, previous: &Entry, value: &Value) -> String {
     let (start, key) = (words.join(" "), quote(previous.key()));
     let command = match str::from_utf8(&bytes) {
         Ok(text) if escape(text) == text => format!("{start} -- {key} {}", quote(text)),
+        // `--file` removes one byte order mark from text.
+        Ok(text) if matches!(value, Value::Text(_)) && text.starts_with('\u{feff}') => {
+            format!("{} | {start} --file - -- {key}", printf(format!("\u{feff}{text}").as_bytes()))
+        }
         _ => format!("{} | {start} --file - -- {key}", printf(&bytes)),
     };
     sentence(access, &command)

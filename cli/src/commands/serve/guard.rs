@@ -11,11 +11,10 @@ use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use cluster_gossip::new_key;
+use cluster_gossip::{decode_text, new_key};
 
 use super::assets;
 use super::options::{Server, host_name};
-use crate::commands::common::input::decode;
 use crate::failure::{Failure, Outcome};
 
 /// Attempts are not rate-limited, so a token must be too long to guess.
@@ -80,7 +79,7 @@ fn generate_token() -> Outcome<String> {
 fn read_token(path: &Path) -> Outcome<String> {
     let failed = |why: String| Failure::Usage(format!("--token-file {}: {why}", path.display()));
     let bytes = std::fs::read(path).map_err(|error| failed(error.to_string()))?;
-    let text = decode(&bytes).map_err(failed)?;
+    let text = decode_text(&bytes).map_err(failed)?;
     let token = text.trim();
     if token.len() < TOKEN_LENGTH_MIN || !token.bytes().all(|byte| byte.is_ascii_graphic()) {
         return Err(failed(format!(

@@ -1,15 +1,13 @@
 //! Reads the seeds in a file: `file+PATH`.
 
 use std::fs::{File, OpenOptions};
-use std::io::{self, Read};
+use std::io;
 
 use crate::config::seed::SeedSource;
 use crate::runtime::host::blocking::Outcome;
+use crate::runtime::host::text_file;
 use crate::runtime::net::seeds::list::{List, Listed};
 use crate::seal::key::KeyRing;
-
-/// Maximum size of the file in bytes: far more than the addresses that a seed may have.
-const SIZE_MAX: u64 = 1 << 20;
 
 /// Reads a file, and may block. The error is the end of a sentence that begins with the seed.
 pub(super) fn read(path: &str) -> Outcome<List> {
@@ -18,12 +16,7 @@ pub(super) fn read(path: &str) -> Outcome<List> {
     if !file.metadata().map_err(unread)?.is_file() {
         return Err("is not a regular file, so it cannot be read again on each retry".into());
     }
-    let mut bytes = Vec::new();
-    file.take(SIZE_MAX + 1).read_to_end(&mut bytes).map_err(unread)?;
-    if bytes.len() as u64 > SIZE_MAX {
-        return Err(format!("is larger than {SIZE_MAX} bytes; list fewer seeds"));
-    }
-    parse(&bytes)
+    parse(&text_file::read_open(file).map_err(unread)?)
 }
 
 fn open(path: &str) -> io::Result<File> {
@@ -37,14 +30,10 @@ fn open(path: &str) -> io::Result<File> {
     options.read(true).open(path)
 }
 
-fn parse(bytes: &[u8]) -> Outcome<List> {
-    // Windows PowerShell writes it by default.
-    if matches!(bytes, [0xff, 0xfe, ..] | [0xfe, 0xff, ..]) {
-        return Err("is in UTF-16; write it in UTF-8".into());
-    }
-    let text = String::from_utf8_lossy(bytes).replace("\r\n", "\n");
+fn parse(text: &str) -> Outcome<List> {
+    let text = text.replace("\r\n", "\n");
     let mut list = List::default();
-    for (line, number) in text.trim_start_matches('\u{feff}').split(['\n', '\r']).zip(1..) {
+    for (line, number) in text.split(['\n', '\r']).zip(1..) {
         let line = line.split_once('#').map_or(line, |(before, _comment)| before);
         for item in line.split(',').map(str::trim).filter(|item| !item.is_empty()) {
             let why = match SeedSource::parse(item) {
@@ -77,19 +66,33 @@ mod tests {
 
     #[test]
     fn parse_takes_files_as_editors_and_scripts_write_them() {
-        let text = b"\xef\xbb\xbfa:1\r\n\r\n # all\n\tb # second\rc:2, dns+d,\n\xff\nfile+/x\n::1";
+        let text = "a:1\r\n\r\n # all\n\tb # second\rc:2, dns+d,\nx y\nfile+/x\n::1";
         let list = parse(text).unwrap();
         let hosts: Vec<_> = list.hosts.into_iter().map(|listed| listed.host).collect();
         assert_eq!(hosts, ["a:1", "b", "c:2", "d", "::1"].map(|t| HostPort::parse(t).unwrap()));
         let faults = list.faults.text().unwrap();
         assert!(faults.starts_with("line 6 ") && faults.ends_with("(and 1 more)"), "{faults}");
-        assert!(parse(b"# nobody\n").unwrap_err().contains("no seed"));
-        assert!(parse(b"\xff\xfea\0").unwrap_err().contains("UTF-16"));
+        assert!(parse("# nobody\n").unwrap_err().contains("no seed"));
+    }
+
+    #[test]
+    fn read_decodes_like_other_text_files_and_repairs_nothing() {
+        let path = std::env::temp_dir().join(format!("gossip-encoding-{}", std::process::id()));
+        let read_bytes = |bytes: &[u8]| {
+            std::fs::write(&path, bytes).unwrap();
+            read(path.to_str().unwrap())
+        };
+        for bytes in [&b"\xef\xbb\xbfa:1"[..], b"\xff\xfea\0:\x001\0"] {
+            assert_eq!(read_bytes(bytes), parse("a:1"));
+        }
+        assert!(read_bytes(b"a:1\nb\xe9:1").unwrap_err().contains("line 2 is not valid UTF-8"));
+        assert!(read_bytes(b"a\0:\x001\0").unwrap_err().contains("NUL bytes"));
+        std::fs::remove_file(&path).unwrap();
     }
 
     #[test]
     fn key_is_not_shown() {
-        let list = parse(b"AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8=").unwrap();
+        let list = parse("AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8=").unwrap();
         assert_eq!(list.faults.text().unwrap(), "line 1 is an encryption key");
     }
 
@@ -100,7 +103,7 @@ mod tests {
         assert!(std::process::Command::new("mkfifo").arg(&path).status().unwrap().success());
         assert!(read(path.to_str().unwrap()).unwrap_err().contains("not a regular file"));
         std::fs::remove_file(&path).unwrap();
-        File::create(&path).unwrap().set_len(SIZE_MAX + 1).unwrap();
+        File::create(&path).unwrap().set_len(2 << 20).unwrap();
         assert!(read(path.to_str().unwrap()).unwrap_err().contains("larger than"));
         std::fs::remove_file(&path).unwrap();
     }
