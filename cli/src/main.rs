@@ -54,6 +54,7 @@ fn parse() -> Result<Cli, clap::Error> {
 
 fn run(Cli { options, command }: &Cli) -> Outcome {
     let mut out = Output::new(options.json);
+    output::protobuf::load_descriptor_sets(&options.descriptor_set)?;
     // These commands install their own signal handlers.
     if !matches!(command, Command::Agent(_) | Command::Lead(_) | Command::Serve(_) | Command::Top) {
         interrupt::emulate_default_as_init()?;

@@ -17,6 +17,10 @@ pub struct Options {
     /// Print JSON. Streaming commands, such as `watch`, print one value per line.
     #[arg(long, global = true)]
     pub json: bool,
+    /// Show protobuf fields by name, using this output of `protoc --descriptor_set_out`. Can be
+    /// repeated.
+    #[arg(long, value_name = "FILE", global = true)]
+    pub descriptor_set: Vec<PathBuf>,
 }
 
 /// How to reach the cluster.

@@ -27,6 +27,8 @@ mod monitoring;
 mod neighbors;
 #[path = "command/owners.rs"]
 mod owners;
+#[path = "command/protobuf.rs"]
+mod protobuf;
 #[path = "command/scripts.rs"]
 mod scripts;
 #[path = "command/services.rs"]

@@ -100,6 +100,7 @@ pub fn json(directory: &Directory, event: &Event) -> Option<Value> {
                 object["last_value"] = object["entry"]["value"].take();
                 object["last_type"] = object["entry"]["type"].take();
             }
+            object["entry"].as_object_mut()?.remove("fields");
             object["entry"]["ttl"].take();
             object["member_status"] = entry.member_status().word().into();
         }

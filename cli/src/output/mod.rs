@@ -6,6 +6,7 @@ pub mod directory;
 pub mod elections;
 pub mod events;
 pub mod progress;
+pub mod protobuf;
 pub mod schedules;
 pub mod services;
 pub mod stderr;
@@ -25,7 +26,7 @@ use unicode_width::UnicodeWidthStr;
 
 use crate::failure::{Failure, Outcome};
 use crate::output::directory::Directory;
-use crate::output::text::{escape, escape_lines, hide_keys, json_text};
+use crate::output::text::{escape, escape_lines, hide_keys, json_text, non_finite};
 
 /// Writes a message to the standard error. Unlike `eprintln!`, it survives a closed pipe.
 pub fn note(text: &str) {
@@ -161,9 +162,10 @@ pub fn show(value: Option<&Value>) -> String {
             Ok(text) => escape(text),
             Err(_) => format!("({} bytes)", bytes.len()),
         },
-        Some(Value::Message { type_url, bytes }) => {
-            format!("({}, {} bytes)", escape(type_url), bytes.len())
-        }
+        Some(Value::Message { type_url, bytes }) => match protobuf::fields(type_url, bytes) {
+            Some(fields) => format!("{} {fields}", escape(protobuf::type_name(type_url))),
+            None => format!("({}, {} bytes)", escape(type_url), bytes.len()),
+        },
         Some(_) => "(unknown type from a newer version)".to_owned(),
     }
 }
@@ -191,15 +193,6 @@ pub fn apparent_type(text: &str) -> Option<&'static str> {
         _ if text.parse::<i64>().is_ok() => Some("int"),
         _ if text.parse::<f64>().is_ok() => Some("double"),
         _ => is_json().then_some("json"),
-    }
-}
-
-/// The word for a number that JSON lacks, as protobuf's JSON and JavaScript spell it.
-fn non_finite(value: f64) -> Option<&'static str> {
-    match value {
-        f64::INFINITY => Some("Infinity"),
-        f64::NEG_INFINITY => Some("-Infinity"),
-        _ => value.is_nan().then_some("NaN"),
     }
 }
 
@@ -239,10 +232,18 @@ pub fn value_json(value: Option<&Value>) -> serde_json::Value {
     }
 }
 
+/// Adds `fields` to the JSON of a value that is a protobuf message.
+pub fn with_fields(mut object: serde_json::Value, value: Option<&Value>) -> serde_json::Value {
+    if let Some(fields) = protobuf::fields_json(value) {
+        object["fields"] = fields;
+    }
+    object
+}
+
 /// An entry as JSON.
 pub fn entry_json(directory: &Directory, entry: &Entry) -> serde_json::Value {
     let value = entry.value();
-    json!({
+    let object = json!({
         "member": entry.member(),
         "name": directory.name(entry.member()),
         "key": entry.key(),
@@ -251,7 +252,8 @@ pub fn entry_json(directory: &Directory, entry: &Entry) -> serde_json::Value {
         "seq": entry.seq(),
         "age": age(entry).as_secs_f64(),
         "ttl": entry.ttl().map(|ttl| ttl.as_secs_f64()),
-    })
+    });
+    with_fields(object, value.as_ref())
 }
 
 /// A ban as JSON.

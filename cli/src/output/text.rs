@@ -52,6 +52,15 @@ pub fn json_text(value: &serde_json::Value) -> String {
     replace(&value.to_string(), |safe, c| write!(safe, "\\u{:04x}", u32::from(c)))
 }
 
+/// The word for a number that JSON lacks, as protobuf's JSON and JavaScript spell it.
+pub fn non_finite(value: f64) -> Option<&'static str> {
+    match value {
+        f64::INFINITY => Some("Infinity"),
+        f64::NEG_INFINITY => Some("-Infinity"),
+        _ => value.is_nan().then_some("NaN"),
+    }
+}
+
 /// The text format of Prometheus, whose labels need a second backslash before an escape.
 pub fn escape_metrics(text: &str) -> String {
     replace(text, |safe, c| match c {

@@ -11,7 +11,7 @@ use serde::de::IgnoredAny;
 
 use crate::failure::{Failure, Outcome};
 use crate::output::text::clip;
-use crate::output::{apparent_type, note, type_word};
+use crate::output::{apparent_type, note, protobuf, type_word};
 use crate::session::interrupt::{Interrupt, POLL_INTERVAL};
 
 /// Maximum size in bytes of a file or a line, so that an endless input cannot exhaust memory.
@@ -180,7 +180,12 @@ impl Input {
             },
         };
         let explain = |why| format!("{why}, and the key has the type {word}; --type changes it");
-        self.read_with(value_type.is_text(), |bytes| value_type.parse(bytes).map_err(explain))
+        self.read_with(value_type.is_text(), |bytes| {
+            if value_type.type_url.is_some() && !protobuf::is_well_formed(&bytes) {
+                return Err(explain("the content is not an encoded protobuf message".into()));
+            }
+            value_type.parse(bytes).map_err(explain)
+        })
     }
 
     fn read_with(

@@ -16,7 +16,7 @@ use crate::output::directory::Directory;
 use crate::output::events::now;
 use crate::output::stderr;
 use crate::output::text::escape;
-use crate::output::{Output, count_of, note, show_typed, type_word, value_json};
+use crate::output::{Output, count_of, note, show_typed, type_word, value_json, with_fields};
 use crate::session::access::{member, set_leave_timeout};
 use crate::session::interrupt::{Interrupt, POLL_INTERVAL};
 
@@ -191,7 +191,7 @@ impl Listener {
             _ => "message",
         };
         if self.out.is_json() {
-            return self.out.json(&json!({
+            let line = json!({
                 "event": event,
                 "time": now(),
                 "topic": message.topic(),
@@ -199,7 +199,8 @@ impl Listener {
                 "name": self.directory.name(id),
                 "value": value_json(value.as_ref()),
                 "type": value.as_ref().map(type_word),
-            }));
+            });
+            return self.out.json(&with_fields(line, value.as_ref()));
         }
         if message.is_gap() {
             note(&format!("warning: messages from {} may be missing", self.directory.label(id)));

@@ -11,7 +11,9 @@ use crate::commands::members::order;
 use crate::failure::{Failure, Outcome};
 use crate::options::{Options, positive_duration};
 use crate::output::directory::Directory;
-use crate::output::{Output, count_of, note, raw_bytes, show_typed, type_word, value_json};
+use crate::output::{
+    Output, count_of, note, raw_bytes, show_typed, type_word, value_json, with_fields,
+};
 use crate::session::access::transient_member;
 
 /// The options that select one receiver.
@@ -176,14 +178,15 @@ fn print_replies(
     if out.is_json() {
         let row = |reply: &Reply| {
             let value = reply.value();
-            json!({
+            let row = json!({
                 "member": reply.member(),
                 "name": directory.name(reply.member()),
                 "status": reply.status().name(),
                 "value": value_json(value.as_ref()),
                 "type": value.as_ref().map(type_word),
                 "reason": failure_of(reply),
-            })
+            });
+            with_fields(row, value.as_ref())
         };
         return out.json(&replies.iter().map(row).collect());
     }

@@ -13,7 +13,7 @@ use super::site::Site;
 use crate::output::directory::Directory;
 use crate::output::events::timestamp;
 use crate::output::text::clip;
-use crate::output::{age, show, type_word};
+use crate::output::{age, protobuf, show, type_word};
 
 /// Maximum number of characters of a value in a table, in a search, and on its own page.
 const PREVIEW_MAX: usize = 160;
@@ -160,7 +160,9 @@ fn text(value: Option<&Stored>, max: usize) -> (String, bool) {
         Some(Stored::Bytes(bytes)) => {
             std::str::from_utf8(bytes).ok().filter(is_readable).map_or_else(|| hex(bytes), start)
         }
-        Some(Stored::Message { bytes, .. }) => hex(bytes),
+        Some(Stored::Message { type_url, bytes }) => {
+            protobuf::fields(type_url, bytes).map_or_else(|| hex(bytes), |fields| start(&fields))
+        }
         other => (show(other), false),
     }
 }

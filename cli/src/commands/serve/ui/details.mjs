@@ -46,6 +46,8 @@ function single({ data, error }, name, show) {
 
 /** @param {Entry} row @param {Record<string, Content>} more */
 function value(row, more) {
+  // A message that cannot be decoded is in hexadecimal.
+  const isJson = row.type === "json" || (row.type === "message" && row.text.startsWith("{"));
   return [
     title(row.key),
     facts({
@@ -60,7 +62,7 @@ function value(row, more) {
       {},
       h("h2", {}, "Value"),
       row.truncated && h("p.muted", {}, "This is only the start. The CLI prints the whole value."),
-      h("pre", {}, row.type === "json" ? formatJson(row.text) : row.text),
+      h("pre", {}, isJson ? formatJson(row.text) : row.text),
     ),
   ];
 }
