@@ -47,12 +47,14 @@ fn parse() -> Result<Cli, clap::Error> {
     cli.options.access.is_timeout_given =
         matches.value_source("timeout") == Some(ValueSource::CommandLine);
     cli.options.access.is_candidate = matches.subcommand_name() == Some("lead");
+    cli.options.access.is_writer = cli.command.is_writer();
     cli.options.access.settings = options::all_settings(Cli::command())?;
     Ok(cli)
 }
 
 fn run(Cli { options, command }: &Cli) -> Outcome {
     let mut out = Output::new(options.json);
+    output::protobuf::load_descriptor_sets(&options.descriptor_set)?;
     // These commands install their own signal handlers.
     if !matches!(command, Command::Agent(_) | Command::Lead(_) | Command::Serve(_) | Command::Top) {
         interrupt::emulate_default_as_init()?;

@@ -1,6 +1,7 @@
 //! Global options, and argument types that several subcommands share.
 
 use std::path::PathBuf;
+use std::sync::OnceLock;
 use std::time::Duration;
 
 use clap::{Arg, Args, Command};
@@ -16,6 +17,10 @@ pub struct Options {
     /// Print JSON. Streaming commands, such as `watch`, print one value per line.
     #[arg(long, global = true)]
     pub json: bool,
+    /// Show protobuf fields by name, using this output of `protoc --descriptor_set_out`. Can be
+    /// repeated.
+    #[arg(long, value_name = "FILE", global = true)]
+    pub descriptor_set: Vec<PathBuf>,
 }
 
 /// How to reach the cluster.
@@ -28,7 +33,7 @@ pub struct Access {
     /// DNS name, dnssrv+NAME or file+PATH that lists all running members. It is also a seed.
     #[arg(long, value_name = "NAME", global = true)]
     pub registry: Option<String>,
-    /// Cluster name. Detected automatically, unless the cluster is encrypted.
+    /// Cluster name. Detected automatically, unless the cluster is encrypted or shares its hosts.
     #[arg(short, long, value_name = "NAME", global = true)]
     pub cluster: Option<String>,
     /// File with the cluster's encryption keys.
@@ -59,6 +64,12 @@ pub struct Access {
     /// Whether the command campaigns, and so needs the service's registry despite `address`.
     #[arg(skip)]
     pub is_candidate: bool,
+    /// Whether the command changes the cluster, and so must not guess which one is meant.
+    #[arg(skip)]
+    pub is_writer: bool,
+    /// The cluster that a writer has detected. All its nodes must join the same one.
+    #[arg(skip)]
+    pub detected_cluster: OnceLock<String>,
 }
 
 /// Returns every `-o` value of the command line, in order.

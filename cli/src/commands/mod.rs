@@ -113,8 +113,8 @@ pub enum Command {
     Top,
     /// Serve a dashboard, metrics and a health check over HTTP.
     ///
-    /// The server is read-only. Without --token-file, anyone who can connect to it can read the
-    /// cluster's state.
+    /// The server is read-only. It generates an access token, and prints a URL that signs in.
+    /// Metrics and health need no token, unless you pass --token-file.
     Serve(serve::Server),
     /// Print a report on members, their entries, and bans.
     Describe,
@@ -135,8 +135,9 @@ pub enum Command {
     Set(NewEntry),
     /// Write a shared value, which remains after the CLI exits.
     ///
-    /// Succeeds once a majority of the members has the value, including at least one member that
-    /// can keep it after the CLI leaves.
+    /// Succeeds once a majority of the members has the value, and one member has saved it if any
+    /// member has a disk. An existing key keeps its type. For a new key, a boolean or a number
+    /// needs --type.
     Share(NewValue),
     /// Delete a shared value, regardless of which member wrote it.
     Unshare {
@@ -151,7 +152,8 @@ pub enum Command {
     ///
     /// The whole file is validated first, so a bad file changes nothing. Values in the backup
     /// replace newer values. Other keys are kept unless you pass --prune. The records of
-    /// schedules are never changed.
+    /// schedules are never changed. The replaced values are saved first, and the command that
+    /// undoes the restore is printed.
     Restore(Restore),
     /// Append a message to a journal, which every member retains.
     ///
@@ -224,6 +226,16 @@ pub enum Command {
     },
     /// Print the man page.
     Man,
+}
+
+impl Command {
+    /// Whether the command changes the cluster, sends to it, or takes work from it.
+    pub fn is_writer(&self) -> bool {
+        use Command::*;
+        matches!(self, Set(_) | Share(_) | Unshare { .. } | Restore(_) | Append(_))
+            || matches!(self, Send(_) | Request(_) | Listen(_) | Lead(_) | Agent(_))
+            || matches!(self, Ban(_) | Unban(_) | Retire(_))
+    }
 }
 
 #[cfg(test)]

@@ -6,5 +6,7 @@ pub mod access;
 pub mod guest;
 pub mod handoff;
 pub mod interrupt;
+mod neighbors;
 pub mod no_access;
+pub mod saving;
 pub mod sources;

@@ -8,17 +8,24 @@ use super::*;
 pub struct Shop {
     pub node: Node,
     pub seed: String,
+    /// The working directory of the commands.
+    pub folder: Folder,
 }
 
 impl Shop {
     pub fn open() -> Shop {
         let node = Node::open(&Config::new().cluster("shop").id("a").bind("127.0.0.1:0")).unwrap();
-        Shop { seed: node.address().unwrap().to_string(), node }
+        let address = node.address().unwrap();
+        Shop {
+            seed: address.to_string(),
+            node,
+            folder: Folder::new(&format!("shop-{}", address.port())),
+        }
     }
 
     fn spawn(&self, line: &str) -> Child {
         let mut command = command(&["-a", &self.seed, "--timeout", "60"]);
-        command.args(line.split(' '));
+        command.args(line.split(' ')).current_dir(&self.folder.0);
         command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap()
     }
 
@@ -59,6 +66,8 @@ fn value_from_standard_input_is_read_back_raw() {
     let message = Stored::Message { type_url: "a/b.C".into(), bytes: vec![8, 1] };
     for (option, input, stored, raw) in [
         ("-t text", &b"a\tb\r\n"[..], "a\tb\r\n".into(), &b"a\tb\r\n"[..]),
+        ("-t text", b"\xef\xbb\xbfa", "a".into(), b"a"),
+        ("-t text", b"\xff\xfe\xe9\0", "é".into(), "é".as_bytes()),
         ("-t bytes", b"\0\xff\n", Stored::Bytes(vec![0, 255, 10]), b"\0\xff\n"),
         ("-t int", b"-7\r\n", Stored::Int(-7), b"-7"),
         ("-t json", b"\xef\xbb\xbf[1.10]\n", Stored::Json("[1.10]".into()), b"[1.10]"),
@@ -76,12 +85,12 @@ fn value_from_standard_input_is_read_back_raw() {
 #[test]
 fn argument_stays_a_string_and_gets_a_hint() {
     let shop = Shop::open();
-    for (value, hint) in [("true", "--type bool"), ("-", "--file -")] {
+    for (value, hint) in [("-", "--file -"), ("true", "--type bool")] {
         assert!(shop.errors(&format!("share k {value}"), 0).contains(hint));
         assert_eq!(shop.shared("k"), Some(value.into()));
     }
     shop.text("unshare k");
-    assert_eq!(shop.errors("share k true -t text --ttl 2h30m", 0), "");
+    assert_eq!(without_disk_note(&shop.errors("share k true -t text --ttl 2h30m", 0)), "");
 
     let words = |text: String| text.split_whitespace().collect::<Vec<_>>().join(" ");
     let piped = words(shop.text("get --shared"));

@@ -3,15 +3,14 @@
 //! `tests/golden/backup-1.json` freezes version 1. A change that an older CLI would misread needs
 //! a new version. Unknown fields are errors, because a mistyped `ttl` would make a value permanent.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, SystemTime};
 
-use cluster_gossip::{Entry, Value};
+use cluster_gossip::{Entry, Value, decode_text};
 use serde::Deserialize;
 use serde_json::json;
 use serde_json::value::RawValue;
 
-use crate::commands::common::input::decode;
 use crate::commands::common::json_value;
 use crate::output::schedules::is_record;
 use crate::output::text::{clip, json_text};
@@ -46,6 +45,8 @@ pub struct Backup {
     pub created: SystemTime,
     /// The backup is complete for the keys with this prefix.
     pub prefix: String,
+    /// In an undo file, the only keys that the backup covers. Those without a value did not exist.
+    pub keys: Option<BTreeSet<String>>,
     pub values: BTreeMap<String, Record>,
 }
 
@@ -66,6 +67,7 @@ struct Document {
     cluster: String,
     created: String,
     prefix: String,
+    keys: Option<BTreeSet<String>>,
     values: Vec<Row>,
 }
 
@@ -109,7 +111,7 @@ impl Backup {
     /// Reads a file. The error says what is wrong, and where.
     pub fn parse(bytes: &[u8]) -> Result<Backup, String> {
         let foreign = |why: &str| format!("not a file written by `cluster-gossip backup`: {why}");
-        let text = decode(bytes).map_err(|why| foreign(&why))?;
+        let text = decode_text(bytes).map_err(|why| foreign(&why))?;
         match text.trim_start().chars().next() {
             None => return Err("the file is empty".into()),
             Some('{') => {}
@@ -130,7 +132,7 @@ impl Backup {
                 header.version
             ));
         }
-        let Document { cluster, created, prefix, values: rows, .. } =
+        let Document { cluster, created, prefix, keys, values: rows, .. } =
             serde_json::from_str(&text).map_err(|e| e.to_string())?;
         let created = humantime::parse_rfc3339(&created).map_err(|_| {
             format!("created must be a UTC time such as 2030-01-31T12:00:00Z, got {created:?}")
@@ -145,18 +147,19 @@ impl Backup {
                 return Err(about("it appears twice"));
             }
         }
-        Ok(Backup { cluster, created, prefix, values })
+        Ok(Backup { cluster, created, prefix, keys, values })
     }
 
     /// The text of the file. It is sorted by key, so that backups can be compared with `diff`.
     pub fn render(&self) -> String {
-        let header = [
+        let mut header = vec![
             ("format", json!(FORMAT)),
             ("version", json!(VERSION)),
             ("cluster", json!(self.cluster)),
             ("created", json!(humantime::format_rfc3339_millis(self.created).to_string())),
             ("prefix", json!(self.prefix)),
         ];
+        header.extend(self.keys.as_ref().map(|keys| ("keys", json!(keys))));
         let rows: Vec<_> =
             self.values.iter().map(|(key, record)| render_row(key, record)).collect();
         format!("{{\n  {},\n  \"values\": [{}\n  ]\n}}\n", fields(&header, ",\n  "), rows.join(","))

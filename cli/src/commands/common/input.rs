@@ -1,18 +1,17 @@
 //! Values to write, from an argument, a file or standard input.
 
-use std::borrow::Cow;
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, Read};
 use std::path::{Path, PathBuf};
 use std::sync::mpsc::{Receiver, RecvTimeoutError, sync_channel};
 
 use clap::{Args, ValueEnum};
-use cluster_gossip::Value;
+use cluster_gossip::{Value, decode_text};
 use serde::de::IgnoredAny;
 
 use crate::failure::{Failure, Outcome};
 use crate::output::text::clip;
-use crate::output::{apparent_type, note, type_word};
+use crate::output::{apparent_type, note, protobuf, type_word};
 use crate::session::interrupt::{Interrupt, POLL_INTERVAL};
 
 /// Maximum size in bytes of a file or a line, so that an endless input cannot exhaust memory.
@@ -47,6 +46,10 @@ pub struct ValueType {
 }
 
 impl ValueType {
+    fn is_text(&self) -> bool {
+        self.type_url.is_none() && matches!(self.kind, None | Some(Kind::Text))
+    }
+
     /// Converts input to a value. Strings and binary values keep every byte.
     pub fn parse(&self, bytes: Vec<u8>) -> Result<Value, String> {
         if let Some(type_url) = self.type_url.clone() {
@@ -59,9 +62,13 @@ impl ValueType {
                 .map_err(|_| "the value is not UTF-8; convert it, or use --type bytes".into()),
             Kind::Int => scalar(&bytes, "a whole number").map(Value::Int),
             Kind::Double => scalar(&bytes, "a number").map(Value::Double),
-            Kind::Bool => scalar(&bytes, "true or false").map(Value::Bool),
+            Kind::Bool => match decode_text(&bytes)?.trim().to_ascii_lowercase().as_str() {
+                "0" | "false" => Ok(Value::Bool(false)),
+                "1" | "true" => Ok(Value::Bool(true)),
+                other => Err(format!("{:?} is not true or false", clip(other, 40))),
+            },
             Kind::Json => {
-                let text = decode(&bytes)?;
+                let text = decode_text(&bytes)?;
                 serde_json::from_str::<IgnoredAny>(&text)
                     .map_err(|e| format!("{:?} is not valid JSON: {e}", clip(&text, 40)))?;
                 Ok(Value::Json(text.trim().to_owned()))
@@ -71,22 +78,8 @@ impl ValueType {
 }
 
 fn scalar<T: std::str::FromStr>(bytes: &[u8], expected: &str) -> Result<T, String> {
-    let text = decode(bytes)?;
+    let text = decode_text(bytes)?;
     text.trim().parse().map_err(|_| format!("{:?} is not {expected}", clip(text.trim(), 40)))
-}
-
-/// Decodes UTF-8 with an optional byte order mark, or the UTF-16 that Windows PowerShell writes.
-pub fn decode(bytes: &[u8]) -> Result<Cow<'_, str>, String> {
-    let utf16 = |bytes: &[u8], unit: fn([u8; 2]) -> u16| {
-        let (pairs, []) = bytes.as_chunks() else { return None };
-        String::from_utf16(&pairs.iter().copied().map(unit).collect::<Vec<_>>()).ok()
-    };
-    let text = match bytes {
-        [0xff, 0xfe, rest @ ..] => utf16(rest, u16::from_le_bytes).map(Cow::Owned),
-        [0xfe, 0xff, rest @ ..] => utf16(rest, u16::from_be_bytes).map(Cow::Owned),
-        [0xef, 0xbb, 0xbf, rest @ ..] | rest => str::from_utf8(rest).ok().map(Cow::Borrowed),
-    };
-    text.ok_or_else(|| "the content is not UTF-8 or UTF-16 text".into())
 }
 
 /// Whether a path argument stands for standard input or output.
@@ -121,6 +114,16 @@ pub fn read_all(path: &Path) -> Outcome<Vec<u8>> {
     Ok(bytes)
 }
 
+/// The content of `--file`. A text file is converted to UTF-8 without a byte order mark.
+fn read_file(path: &Path, is_text: bool) -> Outcome<Vec<u8>> {
+    let bytes = read_all(path)?;
+    if !is_text {
+        return Ok(bytes);
+    }
+    let text = decode_text(&bytes).map_err(|why| invalid(path, why + ", or use --type bytes"))?;
+    Ok(text.into_owned().into_bytes())
+}
+
 /// The arguments that provide one value.
 #[derive(Args, Debug)]
 pub struct Input {
@@ -144,12 +147,31 @@ impl Input {
         if let Some(text) = self.value.as_ref().filter(|_| !self.has_type()) {
             hint_at_intent(text);
         }
-        self.read_with(|bytes| self.value_type.parse(bytes))
+        self.read_with(self.value_type.is_text(), |bytes| self.value_type.parse(bytes))
+    }
+
+    /// Reads the first value of a shared key. Its type binds later writes, and a reader may take
+    /// the text "false" for true, so text that spells another type needs an explicit `--type`.
+    pub fn read_first(&self) -> Outcome<Value> {
+        if self.has_type() {
+            return self.read();
+        }
+        let value = self.read_with(true, |bytes| match self.value_type.parse(bytes)? {
+            Value::Text(text) => check_not_scalar(text.trim()).map(|()| Value::Text(text)),
+            other => Ok(other),
+        })?;
+        self.value.as_deref().into_iter().for_each(hint_at_intent);
+        Ok(value)
     }
 
     /// Reads a value of the same type as `current`.
     pub fn read_like(&self, current: &Value) -> Outcome<Value> {
         let word = type_word(current);
+        if matches!(current, Value::Message { .. }) && self.file.is_none() {
+            let text = "the key holds a protobuf message; pass an encoded message with --file, or \
+                        change the key's type with --type";
+            return Err(Failure::Usage(text.into()));
+        }
         let value_type = ValueType {
             kind: Kind::from_str(word, false).ok(),
             type_url: match current {
@@ -158,15 +180,38 @@ impl Input {
             },
         };
         let explain = |why| format!("{why}, and the key has the type {word}; --type changes it");
-        self.read_with(|bytes| value_type.parse(bytes).map_err(explain))
+        self.read_with(value_type.is_text(), |bytes| {
+            if value_type.type_url.is_some() && !protobuf::is_well_formed(&bytes) {
+                return Err(explain("the content is not an encoded protobuf message".into()));
+            }
+            value_type.parse(bytes).map_err(explain)
+        })
     }
 
-    fn read_with(&self, parse: impl Fn(Vec<u8>) -> Result<Value, String>) -> Outcome<Value> {
+    fn read_with(
+        &self,
+        is_text: bool,
+        parse: impl Fn(Vec<u8>) -> Result<Value, String>,
+    ) -> Outcome<Value> {
         match &self.file {
-            Some(path) => parse(read_all(path)?).map_err(|e| invalid(path, e)),
+            Some(path) => parse(read_file(path, is_text)?).map_err(|e| invalid(path, e)),
             None => parse(self.value.clone().unwrap_or_default().into()).map_err(Failure::Usage),
         }
     }
+}
+
+fn check_not_scalar(text: &str) -> Result<(), String> {
+    let kind = match apparent_type(&text.to_ascii_lowercase()) {
+        Some(kind @ ("bool" | "int")) => kind,
+        // Rust also parses words such as "infinity" as numbers.
+        Some("double") if text.contains(|c: char| c.is_ascii_digit()) => "double",
+        _ => return Ok(()),
+    };
+    Err(format!(
+        "the type of {:?} is ambiguous, so nothing was changed; add --type {kind}, or --type text \
+         for a string",
+        clip(text, 40)
+    ))
 }
 
 /// An argument is always a literal string, which surprises users who expect type inference, or the
