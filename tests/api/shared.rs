@@ -91,3 +91,21 @@ fn write_beyond_a_limit_changes_nothing() {
     node.unshare("a").unwrap();
     node.share("b", vec![0u8; 200]).unwrap();
 }
+
+#[test]
+fn plain_subscriber_gets_the_deletion_of_a_key_that_came_and_went_unread() {
+    let node = Node::open(&config().id("a")).unwrap();
+    let mut changes = node.changes(Filter::shared()).unwrap();
+    node.share("brief", 1).unwrap();
+    node.unshare("brief").unwrap();
+    assert_eq!(next(&mut changes), "entry_deleted brief a None");
+
+    // The queue stays bounded, and has room again once it was read.
+    for _ in 0..2 {
+        for key in (0..1100).map(|n| n.to_string()) {
+            node.share(&key, 1).unwrap();
+            node.unshare(&key).unwrap();
+        }
+        assert_eq!(std::iter::from_fn(|| changes.next_timeout(Duration::ZERO)).count(), 1024);
+    }
+}

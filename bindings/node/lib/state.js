@@ -169,7 +169,9 @@ class State extends methods_1.Methods {
         (0, options_1.checkOptions)("fold", options, { signal: true });
         (0, convert_1.callable)(fold, "the fold");
         let last = [];
-        return this.subscribe({ ...options, key, view: true, kinds: ["synced"] }, () => {
+        // Not a view, which omits an entry that the fold has read if it is deleted before its event.
+        const kinds = ["entries", "members", "synced"];
+        return this.subscribe({ ...options, key, initial: true, kinds }, () => {
             const entries = (0, errors_1.attempt)(() => this.get(key, { synced: true }), "NOT_READY", "CLOSED");
             const result = entries ? [fold(entries)] : last;
             return (0, node_util_1.isDeepStrictEqual)(result, last) ? [] : [...(last = result)];

@@ -187,7 +187,9 @@ export class State extends Methods {
     checkOptions("fold", options, { signal: true });
     callable(fold, "the fold");
     let last: T[] = [];
-    return this.subscribe({ ...options, key, view: true, kinds: ["synced"] }, () => {
+    // Not a view, which omits an entry that the fold has read if it is deleted before its event.
+    const kinds: Filter["kinds"] = ["entries", "members", "synced"];
+    return this.subscribe({ ...options, key, initial: true, kinds }, () => {
       const entries = attempt(() => this.get(key, { synced: true }), "NOT_READY", "CLOSED");
       const result = entries ? [fold(entries)] : last;
       return isDeepStrictEqual(result, last) ? [] : [...(last = result)];

@@ -117,6 +117,21 @@ test("a fold reports its first result and then only different results", async (t
   assert.deepEqual(await pending, []);
 });
 
+test("a fold forgets an entry that it has read before the entry's event", async (t) => {
+  const [node] = (await start(t)).nodes;
+  const results = node.fold("k", (entries) => entries.size);
+  // The first batch is taken already, so the fold reads the entry without an event for it.
+  const get = t.mock.method(node, "get");
+  get.mock.mockImplementationOnce((...parameters) => {
+    node.set("k", 1);
+    const entries = node.get(...parameters);
+    node.delete("k");
+    return entries;
+  });
+  assert.equal(await next(results), 1);
+  assert.equal(await next(results), 0);
+});
+
 test("a logger gets log lines and warnings", async (t) => {
   const [node] = (await start(t, 1, { logLevel: "info" })).nodes;
   const levels = new Set();

@@ -74,6 +74,8 @@ pub(super) struct SharedMark {
     /// The value that the host has.
     pub known: Option<Entry>,
     pub latest: Entry,
+    /// The key was added and deleted again before any event reported it.
+    pub is_bygone: bool,
 }
 
 /// The newest view of a member, with the kind of event that it will become.

@@ -195,7 +195,7 @@ pub(super) struct Pending {
     withheld: HashMap<MemberId, Withheld>,
     /// Untold keys without a mark, because only deletions are wanted.
     untold: HashTable<(u32, Entry)>,
-    /// Number of marks with [`flag::BYGONE`].
+    /// Number of marks with [`flag::BYGONE`], and of shared marks with `is_bygone`.
     bygone: usize,
     mailbox: Option<Box<Mailbox>>,
 }
@@ -309,9 +309,11 @@ impl Pending {
         let hash = slab.get(at).hash;
         let taken = slab.remove(at);
         self.live -= 1;
-        if let MarkKind::Entry(_, flags) = taken.0 {
-            self.bygone -= usize::from(flags & flag::BYGONE != 0);
-        }
+        self.bygone -= usize::from(match &taken.0 {
+            MarkKind::Entry(_, flags) => flags & flag::BYGONE != 0,
+            MarkKind::Shared(mark) => mark.is_bygone,
+            _ => false,
+        });
         match &taken.0 {
             MarkKind::Entry(..) | MarkKind::Member(_) | MarkKind::Shared(_) => {
                 if let Ok(place) = self.index.find_entry(widen(hash), |p| p.at == at) {

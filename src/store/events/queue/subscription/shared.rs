@@ -2,10 +2,14 @@
 //!
 //! Each key has one mark, whoever writes it. The store offers the versions of a key in order, and
 //! under the lock under which it lists the initial ones. So nothing here is late or repeated.
+//!
+//! A key that is added and deleted unread leaves nothing in a view, whose events add up to the
+//! state. Any other subscriber may have read the value directly, so it gets the deletion.
 
 use crate::model::event::{kind, view_change};
 use crate::store::entries::entry::Entry;
 use crate::store::events::queue::mark::{MarkKind, SharedMark};
+use crate::store::events::queue::subscription::bygone::BYGONE_MAX;
 use crate::store::events::queue::subscription::{Lists, Pending};
 use crate::time::Time;
 
@@ -21,21 +25,20 @@ impl Pending {
             return;
         }
         let is_it = |what: &MarkKind| matches!(what, MarkKind::Shared(mark) if mark.latest.key_bytes() == latest.key_bytes());
-        let Some(at) = self.find(lists.slab, hash, is_it) else {
+        let at = self.find(lists.slab, hash, is_it).unwrap_or_else(|| {
             let known = self.expired_shared.remove(latest.key()).unwrap_or_else(|| former.cloned());
-            if known.is_none() && latest.head().deleted {
-                return;
-            }
-            let mark = SharedMark { known, latest: latest.clone() };
-            self.push_indexed(lists, hash, 1, MarkKind::Shared(Box::new(mark)));
-            return;
-        };
+            let mark = SharedMark { known, latest: latest.clone(), is_bygone: false };
+            self.push_indexed(lists, hash, 0, MarkKind::Shared(Box::new(mark)))
+        });
         let mark = lists.slab.get_mut(at);
         mark.count += 1;
         let MarkKind::Shared(waiting) = &mut mark.what else { return };
         waiting.latest = latest.clone();
-        // What comes and goes unread leaves nothing behind.
-        if waiting.known.is_none() && latest.head().deleted {
+        self.bygone -= usize::from(waiting.is_bygone);
+        waiting.is_bygone = waiting.known.is_none() && latest.head().deleted;
+        self.bygone += usize::from(waiting.is_bygone);
+        // Beyond the limit, the deletions that are still waiting wake the subscriber.
+        if waiting.is_bygone && (self.subscriber.view || self.bygone > BYGONE_MAX) {
             self.remove(lists, at);
         }
     }
@@ -43,7 +46,7 @@ impl Pending {
     /// Kind, code and entry of the event that a mark becomes; `None` if it is not wanted.
     pub(in crate::store::events::queue) fn take_shared(
         &mut self,
-        SharedMark { known, latest }: SharedMark,
+        SharedMark { known, latest, .. }: SharedMark,
         now: Time,
     ) -> Option<(u32, i32, Entry)> {
         let is_set = !latest.head().deleted;
