@@ -12,6 +12,7 @@ mod defaults;
 pub(crate) mod document;
 mod dump;
 mod form;
+mod guessable;
 mod list;
 pub(crate) mod nearby;
 mod parse;

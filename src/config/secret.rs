@@ -4,8 +4,8 @@ use std::net::SocketAddr;
 
 use zeroize::Zeroizing;
 
-use super::Config;
 use super::settings::Settings;
+use super::{Config, guessable};
 use crate::error::{Error, Result, Status};
 use crate::model::SealMode;
 use crate::seal::key::KeyRing;
@@ -13,34 +13,15 @@ use crate::seal::key::KeyRing;
 const EMPTY: &str = "secret is set but empty, so it encrypts nothing; check the variable that should \
                      fill it, and in a file put quotes around a secret that begins with #";
 
-/// How the paths of secret files usually begin. A slash alone begins one base64 secret in 64.
-const PATH_STARTS: [&str; 12] = [
-    "/etc/",
-    "/home/",
-    "/mnt/",
-    "/opt/",
-    "/run/",
-    "/secrets/",
-    "/srv/",
-    "/var/",
-    "./",
-    "../",
-    "~/",
-    "C:\\",
-];
-
-/// A warning if `secret` looks like a mistake. The value still counts as it is, because a running
-/// cluster may have derived its key from it.
+/// A warning if `secret` looks like a mistake. The value still counts as it is, so that a cluster
+/// on loopback runs, and so that `keygen --from-secret` can derive the key of a running cluster.
 pub(super) fn near_miss(secret: &str) -> Option<String> {
     let secret = secret.trim_end_matches(['\r', '\n']);
-    let is_within = |(start, end)| secret.starts_with(start) && secret.ends_with(end);
-    let placeholders = [("$(", ")"), ("${", "}"), ("{{", "}}"), ("%", "%")];
-    let (what, remedy) = if [("\"", "\""), ("'", "'")].into_iter().any(is_within) {
+    let is_within = |quote| secret.starts_with(quote) && secret.ends_with(quote);
+    let (what, remedy) = if let Some(flaw) = guessable::flaw(secret) {
+        flaw
+    } else if ['"', '\''].into_iter().any(is_within) {
         ("is in quotes", "remove them, because docker run --env-file keeps them")
-    } else if placeholders.into_iter().any(is_within) {
-        ("looks like a variable that was not expanded", "define that variable first")
-    } else if PATH_STARTS.iter().any(|start| secret.starts_with(start)) {
-        ("looks like a path", "use secret_file to read a file")
     } else if secret.trim() != secret {
         ("begins or ends with whitespace", "remove it")
     } else {
@@ -73,11 +54,28 @@ impl Settings {
         Ok(())
     }
 
-    /// Checks that a node that listens at `bound` does not accept plaintext by accident.
+    /// Whether other hosts can join a node that listens at `bound`.
+    fn is_exposed(&self, bound: SocketAddr) -> bool {
+        !bound.ip().to_canonical().is_loopback() && !self.observer
+    }
+
+    /// Checks that a node that listens at `bound` has no secret that a stranger could guess.
+    pub(crate) fn check_secret_strength(&self, bound: SocketAddr) -> Result<()> {
+        let flaw = guessable::flaw(self.secret.expose()).filter(|_| self.is_exposed(bound));
+        let Some((what, remedy)) = flaw else { return Ok(()) };
+        let text = format!(
+            "secret {what}, so anyone who can reach this node at {bound} could guess the key; \
+             {remedy}. If a running cluster has this secret, `cluster-gossip keygen --from-secret` \
+             prints its key, which you can put in keys while you rotate the secret"
+        );
+        Err(Error::new(Status::BadSetting, text))
+    }
+
+    /// Checks that a node that listens at `bound` is not open to strangers by accident.
     pub(crate) fn check_exposure(&self, bound: SocketAddr) -> Result<()> {
-        let is_exposed = !bound.ip().to_canonical().is_loopback() && !self.observer;
+        self.check_secret_strength(bound)?;
         let has_chosen = self.has_secret() || self.is_seal_explicit;
-        if is_exposed && !has_chosen {
+        if self.is_exposed(bound) && !has_chosen {
             let text = format!(
                 "other hosts can reach this node at {bound}, so it needs encryption: set the same \
                  secret (CLUSTER_GOSSIP_SECRET) on all members, or set seal=require to use keys, or \
@@ -127,6 +125,18 @@ mod tests {
             assert!(warning.contains(expected) && !warning.contains(&value[2..9]), "{warning}");
             assert_eq!(config.settings().unwrap().secret.expose(), value);
         }
+    }
+
+    #[test]
+    fn guessable_secret_is_refused_beyond_loopback_but_keeps_its_key() {
+        let secret = "${A_LONG_NAME_OF_THE_APPLICATION_SECRET}";
+        let config = Config::new().secret(secret).unwrap();
+        let check = |bound: &str| config.settings().unwrap().check_exposure(bound.parse().unwrap());
+        let error = check("10.0.0.1:1").unwrap_err();
+        assert!(error.message().contains("not expanded"), "{error}");
+        assert!(!error.message().contains("LONG_NAME"), "{error}");
+        check("127.0.0.1:1").unwrap();
+        assert!(config.derived_key().is_some());
     }
 
     #[test]

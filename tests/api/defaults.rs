@@ -10,7 +10,7 @@ use cluster_gossip::{
 use crate::node::{LONG, open, until};
 
 const WAIT: Option<Duration> = Some(LONG);
-const SECRET: &str = "0123456789abcdef0123456789abcdef";
+const SECRET: &str = "3k9Zq0v7Hh2Lr5Tn8Wc1Yb4Md6Pf0Sg3";
 
 #[test]
 fn join_returns_a_synced_node() {
@@ -25,6 +25,17 @@ fn join_returns_a_synced_node() {
 fn open_refuses_to_listen_beyond_loopback_in_plaintext() {
     let error = Node::open(&Config::new().bind("0.0.0.0:0")).unwrap_err();
     assert!(error.message().contains("CLUSTER_GOSSIP_SECRET"), "{error}");
+}
+
+#[test]
+fn guessable_secret_is_refused_beyond_loopback() {
+    let (config, weak) = (Config::new().bind("0.0.0.0:0"), "x".repeat(32));
+    let error = Node::open(&config.clone().secret(&weak).unwrap()).unwrap_err();
+    assert!(error.message().contains("repeats a short text"), "{error}");
+
+    let strong = config.clone().secret(&cluster_gossip::new_key().unwrap()).unwrap();
+    let error = Node::open(&strong).unwrap().reload(&config.secret(&weak).unwrap()).unwrap_err();
+    assert!(error.message().contains("repeats a short text"), "{error}");
 }
 
 #[test]

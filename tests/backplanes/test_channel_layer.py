@@ -248,7 +248,7 @@ def test_invalid_options_are_explained(options: dict[str, Any], text: str) -> No
 
 def test_python_examples_of_the_guide_run() -> None:
     guide = (ROOT / "docs/backplanes.md").read_text("utf-8")
-    names: dict[str, Any] = {"SECRET_KEY": "s" * 32}
+    names: dict[str, Any] = {"SECRET_KEY": "3k9Zq0v7Hh2Lr5Tn8Wc1Yb4Md6Pf0Sg3"}
     *servers, job = re.findall(r"^```python\n(.*?)^```", guide, re.MULTILINE | re.DOTALL)
     exec("".join(servers), names)  # noqa: S102
     config = names["CHANNEL_LAYERS"]["default"]

@@ -226,7 +226,7 @@ def link_node_packages(folder: Path) -> None:
 
 @pytest.mark.parametrize("end", ["process.kill(process.pid, 'SIGKILL')", "await emitter.close()"])
 def test_node_emitter_flushes_and_closes(tmp_path, monkeypatch, end):
-    secret = "s" * 32
+    secret = "3k9Zq0v7Hh2Lr5Tn8Wc1Yb4Md6Pf0Sg3"
     monkeypatch.setenv("SECRET_KEY", secret)
     (imports, emitter) = re.findall(r"^```js\n(.*?)^```", GUIDE, re.MULTILINE | re.DOTALL)
     program = "\n".join(
@@ -245,7 +245,7 @@ def test_node_emitter_flushes_and_closes(tmp_path, monkeypatch, end):
 
 
 def test_node_server_that_closes_with_unread_events_prints_no_warning(tmp_path, monkeypatch):
-    monkeypatch.setenv("SECRET_KEY", "s" * 32)
+    monkeypatch.setenv("SECRET_KEY", "3k9Zq0v7Hh2Lr5Tn8Wc1Yb4Md6Pf0Sg3")
     (server, emitter) = re.findall(r"^```js\n(.*?)^```", GUIDE, re.MULTILINE | re.DOTALL)
     header = re.findall(r"^(?:import|const settings) .*", server, re.MULTILINE)
     link_node_packages(tmp_path)

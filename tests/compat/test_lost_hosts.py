@@ -18,7 +18,7 @@ pytestmark = pytest.mark.slow
 
 @pytest.fixture(params=["plain", "secret"])
 def cluster(request):
-    sealed = {"secret": "0123456789abcdef" * 2}
+    sealed = {"secret": "3k9Zq0v7Hh2Lr5Tn8Wc1Yb4Md6Pf0Sg3"}
     with contextlib.ExitStack() as stack:
         yield Cluster(stack, sealed if request.param == "secret" else {})
 

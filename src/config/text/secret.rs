@@ -4,6 +4,7 @@
 use zeroize::Zeroizing;
 
 use super::value::{Variables, filled};
+use crate::config::guessable::is_placeholder;
 use crate::config::list::quoted;
 use crate::config::parse::Parsed;
 
@@ -25,12 +26,7 @@ pub(crate) fn expand(text: &str, variables: Option<Variables>) -> Parsed<Zeroizi
     }
     let mut references = text.split("${").skip(1).filter_map(|rest| rest.split_once('}'));
     // Taken literally, these would be secrets that anyone who has the template knows.
-    if is_within("$(", ")")
-        || is_within("{{", "}}")
-        || is_within("<", ">")
-        || is_within("`", "`")
-        || references.any(|reference| is_name(reference.0))
-    {
+    if is_placeholder(text) || references.any(|reference| is_name(reference.0)) {
         return Err("contains a placeholder that was not expanded; write ${NAME} as the whole \
                     value, or set CLUSTER_GOSSIP_SECRET"
             .into());

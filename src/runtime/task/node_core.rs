@@ -375,6 +375,7 @@ impl Shared {
         let mut settings = self.settings.lock();
         let mut changed = settings.clone();
         change(&mut changed)?;
+        changed.check_secret_strength(self.local)?;
         let in_force = Arc::new(in_force(&changed)?);
         self.with_engine(|engine, now| {
             engine.check_sealing(&in_force).map(|()| engine.reconfigure(now, in_force))
