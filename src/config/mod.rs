@@ -9,6 +9,7 @@ pub mod address;
 mod backplane;
 mod declare;
 mod defaults;
+mod discovery;
 pub(crate) mod document;
 mod dump;
 mod form;
@@ -80,6 +81,8 @@ pub struct Config {
     warnings: Vec<String>,
     /// Names of settings that texts and variables do not set.
     skipped: &'static [&'static str],
+    /// `CLUSTER_GOSSIP_SEEDS` was set, but listed no seed.
+    has_empty_seeds_variable: bool,
 }
 
 impl Config {
@@ -130,6 +133,7 @@ impl Config {
         for row in ROWS.iter().filter(|row| other.is_given(row.name())) {
             self.set(row.name(), &Zeroizing::new(other.settings.read(row)))?;
         }
+        self.has_empty_seeds_variable |= other.has_empty_seeds_variable;
         Ok(())
     }
 

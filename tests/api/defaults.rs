@@ -7,6 +7,7 @@ use cluster_gossip::{
     Config, Error, ErrorKind, Event, JobOptions, LeaderOptions, MemberStatus, Node, To,
 };
 
+use crate::alone::alone_with;
 use crate::node::{LONG, open, until};
 
 const WAIT: Option<Duration> = Some(LONG);
@@ -43,6 +44,25 @@ fn open_refuses_a_member_without_a_name_or_an_address() {
     let error = Node::open(&Config::new()).unwrap_err();
     assert_eq!(error.kind(), ErrorKind::BadSetting);
     assert!(error.message().contains("set cluster"), "{error}");
+}
+
+fn check_that_open_needs_discovery(config: Config, reason: &str) {
+    let error = Node::open(&config.clone().bind("0.0.0.0:0")).unwrap_err();
+    assert!(error.message().contains(reason), "{error}");
+    Node::open(&config.bind("127.0.0.1:0")).unwrap();
+}
+
+#[test]
+fn open_refuses_an_empty_seeds_variable() {
+    let mut config = Config::new();
+    config.read_variables([("CLUSTER_GOSSIP_SEEDS", "")]).unwrap();
+    check_that_open_needs_discovery(config, "but empty");
+}
+
+#[test]
+fn open_refuses_a_pod_without_seeds() {
+    let pod = [("KUBERNETES_SERVICE_HOST", "127.0.0.1")];
+    alone_with(&pod, || check_that_open_needs_discovery(Config::new(), "Kubernetes pod"));
 }
 
 #[test]

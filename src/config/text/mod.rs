@@ -201,6 +201,9 @@ impl Config {
                 .and_then(|value| config.set(row.name(), &value))
                 .map_err(|error| error.within(name))?;
             config.note(name, warnings);
+            if row.name() == "seeds" {
+                config.has_empty_seeds_variable = config.settings.seeds.is_empty();
+            }
         }
         *self = config;
         Ok(())
