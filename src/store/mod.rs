@@ -24,6 +24,7 @@ pub mod merge;
 pub mod messages;
 pub(crate) mod news;
 mod owners;
+mod redaction;
 mod rejected;
 mod roster;
 pub mod services;

@@ -74,3 +74,18 @@ async fn async_schedule_ends_when_its_node_withdraws() {
     node.schedule_async("job", "1s", ScheduleOptions::new(), work).await.unwrap();
     assert!(slots.len() == 2 && slots[0] < slots[1], "{slots:?}");
 }
+
+#[test]
+fn published_errors_of_runs_and_jobs_have_no_credentials() {
+    const ERROR: &str = "cannot reach postgres://app:hunter2@db/shop";
+    const MASKED: &str = "cannot reach postgres://***@db/shop";
+    let node = open(&[]);
+    let _runs = node.schedule("run", "1s", ScheduleOptions::new(), |_| Err(ERROR)).unwrap();
+    let failure = || node.schedules().unwrap().pop().and_then(|status| status.last_failure);
+    until("a run has failed", || failure().is_some());
+    assert!(failure().unwrap().1.starts_with(MASKED));
+
+    let job = node.leader_job("job", cluster_gossip::JobOptions::new().quorum(0)).unwrap();
+    assert!(job.report_failure(job.next_term(Some(LONG)).unwrap().unwrap(), ERROR));
+    assert_eq!(node.job_failures().unwrap()[0].error, MASKED);
+}

@@ -125,3 +125,13 @@ fn name_is_free_again_after_its_registration_has_ended() {
     let _second = register(&node, "b");
     assert_eq!(node.service("web").pick().unwrap(), "b");
 }
+
+#[test]
+fn published_error_of_a_check_has_no_credentials() {
+    let [node] = cluster();
+    let options = ServiceOptions::new().check(|| Err("no redis://:hunter2@cache"));
+    let _web = node.register_service("web", "a", options).unwrap();
+    until("the check has failed", || states(&node) == [EndpointState::Failing]);
+    let services = format!("{:?}", node.services().unwrap());
+    assert!(services.contains("no redis://***@cache"), "{services}");
+}

@@ -56,6 +56,7 @@ const ROOMS: [(&str, &[&str]); 3] = [
             "messages",
             "services",
             "leaders",
+            "redaction",
             "rejected",
             "roster",
             "owners",

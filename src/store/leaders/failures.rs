@@ -12,6 +12,7 @@ use crate::store::alerts::one_line;
 use crate::store::entries::entry::EntryView;
 use crate::store::leaders::work::{Failure, Outcome};
 use crate::store::leaders::{Seat, TARGET};
+use crate::store::redaction::error_text;
 use crate::store::{SetRequest, Store};
 use crate::time::Time;
 use crate::wire::value::{self, Plain};
@@ -38,7 +39,7 @@ pub struct JobFailure {
     pub member: String,
     /// Time since the failure.
     pub age: Duration,
-    /// The application's error.
+    /// The application's error, with credentials masked.
     pub error: String,
 }
 
@@ -115,11 +116,12 @@ impl Store {
         term: u64,
         error: &str,
     ) -> FailureReport {
+        let error = error_text(error, ERROR_MAX);
         let is_lost = seat.leads(|| now).is_ok_and(|lead| lead.is_none_or(|lead| lead.0 != term));
         let mut state = seat.state.lock();
         let failure = state.work.fail(now, is_lost);
         if failure == Failure::Scheduled {
-            state.work.conclude(term, Outcome::Failed(one_line(error, PUBLISHED_MAX)));
+            state.work.conclude(term, Outcome::Failed(one_line(&error, PUBLISHED_MAX)));
         }
         let goes_on = state.work.retries() || failure == Failure::AfterTerm;
         drop(state);
@@ -134,7 +136,6 @@ impl Store {
                 "failed without the retry option, so this node no longer runs the job".to_owned()
             }
         };
-        let error = one_line(error, ERROR_MAX);
         let text = format!("the work for {} {outcome}: {error}", shown(&seat.name));
         // A query that a shutdown aborts must not raise an alert in every rollout.
         if failure == Failure::WhileStopping {

@@ -17,7 +17,7 @@ use crate::lock::Mutex;
 use crate::model::event::Level;
 use crate::model::keys::{SERVICE_PREFIX, SERVICE_STATE_PREFIX, check_name};
 use crate::model::{EndpointState, ServiceAddress};
-use crate::store::alerts::one_line;
+use crate::store::redaction::error_text;
 use crate::store::{SetRequest, Store};
 use crate::time::Time;
 use crate::wire::value::{self, Plain};
@@ -122,7 +122,7 @@ impl Store {
 
     /// Notes the result of a health check.
     pub fn report_health(&self, now: Time, registration: &Registration, error: Option<&str>) {
-        let error = error.map(|error| one_line(error, ERROR_MAX));
+        let error = error.map(|error| error_text(error, ERROR_MAX));
         self.update_endpoint(now, registration, |health| health.on_report(now, error));
     }
 
