@@ -7,6 +7,9 @@ use crate::wire::frame::COUNTER_LIMIT;
 const DELETED: u8 = 1;
 const INHERITED: u8 = 2;
 
+/// The type URL of a tombstone whose value has expired. A deletion has no type URL.
+pub const EXPIRED: &str = "expired";
+
 /// The writer of a version that another member carries.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Writer<'a> {

@@ -7,6 +7,7 @@ use prost::Message;
 use crate::model::keys::{TYPE_URL_MAX, check_shared};
 use crate::model::{LifeId, MemberId};
 use crate::wire::frame::COUNTER_LIMIT;
+use crate::wire::shared::EXPIRED;
 
 const MAGIC: &[u8] = b"cluster-gossip shared values\n";
 
@@ -90,7 +91,7 @@ impl Record {
     pub(crate) fn expire(&mut self, wall_ms: u64) {
         if (1..=wall_ms).contains(&self.expires_ms) {
             self.writer_nonce = rank_if_expired(self.rank()).1.0;
-            (self.deleted, self.type_url, self.value) = (true, String::new(), Vec::new());
+            (self.deleted, self.type_url, self.value) = (true, EXPIRED.to_owned(), Vec::new());
             self.written_ms = std::mem::take(&mut self.expires_ms);
         }
     }

@@ -4,6 +4,8 @@ use std::time::Duration;
 
 use cluster_gossip::{Changes, Config, ErrorKind, Event, Filter, Holders, Node, SetOptions, Value};
 
+use crate::node::until;
+
 const LONG: Option<Duration> = Some(Duration::from_secs(60));
 
 fn config() -> Config {
@@ -108,4 +110,48 @@ fn plain_subscriber_gets_the_deletion_of_a_key_that_came_and_went_unread() {
         }
         assert_eq!(std::iter::from_fn(|| changes.next_timeout(Duration::ZERO)).count(), 1024);
     }
+}
+
+fn share_briefly(node: &Node, key: &str) {
+    node.share_with(key, "brief", SetOptions::new().ttl(Duration::from_millis(100))).unwrap();
+}
+
+#[test]
+fn default_returns_in_a_running_process_when_a_value_expires() {
+    let app = Node::open(&config().id("app")).unwrap();
+    app.share_default("mode", "default").unwrap();
+    let operator = join("operator", &app);
+    let mut changes = app.changes(Filter::shared()).unwrap();
+    for _ in 0..2 {
+        share_briefly(&operator, "mode");
+        let is_default = |event: Event| {
+            assert!(!matches!(event, Event::EntryDeleted(_)), "the key always has a value");
+            event.entry().unwrap().value() == Some("default".into())
+        };
+        assert!(std::iter::from_fn(|| changes.next_timeout(LONG.unwrap())).any(is_default));
+        until("the operator sees the default", || {
+            operator.shared_value("mode", String::new()).unwrap() == "default"
+        });
+    }
+    operator.unshare("mode").unwrap();
+    assert_eq!(next(&mut changes), "entry_deleted mode operator None");
+    assert_eq!(app.share_default("mode", "default").unwrap(), None);
+}
+
+#[test]
+fn default_of_a_later_process_replaces_an_expiry_but_no_deletion() {
+    let operator = Node::open(&config().id("operator")).unwrap();
+    let mut changes = operator.changes(Filter::shared().key("expired")).unwrap();
+    operator.share("deleted", 1).and_then(|_| operator.unshare("deleted")).unwrap();
+    share_briefly(&operator, "expired");
+    let expiry = changes.find(|event| matches!(event, Event::EntryDeleted(_))).unwrap();
+    assert_eq!(expiry.entry().unwrap().type_url(), "");
+
+    // The tombstones pass through another member, which outlives their writer.
+    let heir = join("heir", &operator);
+    operator.leave(LONG).unwrap();
+    let app = join("app", &heir);
+    assert!(app.share_default("expired", "default").unwrap().is_some());
+    assert!(app.share_default("deleted", "default").unwrap().is_none());
+    until("the default has spread", || heir.get_shared("expired").unwrap().is_some());
 }

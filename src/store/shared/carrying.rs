@@ -7,11 +7,11 @@ use crate::model::{Life, LifeRef, MemberId};
 use crate::store::Store;
 use crate::store::entries::entry::{Entry, EntryHead};
 use crate::store::shared::draft::Draft;
-use crate::store::shared::index::{Rank, carried_rank, is_placeholder, rank, yields_to};
+use crate::store::shared::index::{Index, Rank, carried_rank, is_placeholder, rank, yields_to};
 use crate::store::shared::{Changes, tombstones};
 use crate::time::Time;
 use crate::wire::codec::{Decoded, Malformed};
-use crate::wire::shared::{Head, Writer};
+use crate::wire::shared::{EXPIRED, Head, Writer};
 
 /// The index holds up to this multiple of `max_shared_size`. Writers check the limit, but the sides
 /// of a partition may each fill it.
@@ -45,7 +45,23 @@ impl Store {
         let (writer, stamp) = (writer_of(&head, &carried.life)?, head.stamp);
         let value = (!is_deleted).then(|| (entry.type_url(), value));
         let written = if has_expired { carried.expires } else { carried.written() };
-        Ok(Some(self.version_of(now, Draft { key, writer, stamp, value, written, expires })))
+        let version = self.version_of(now, Draft { key, writer, stamp, value, written, expires });
+        let is_expiry = has_expired || is_deleted && entry.type_url() == EXPIRED;
+        Ok(Some(if is_expiry { self.as_expiry(&version) } else { version }))
+    }
+
+    /// Marks a tombstone as the result of an expiry, so that a default can replace it.
+    pub(super) fn as_expiry(&self, tombstone: &Entry) -> Entry {
+        let head = tombstone.head();
+        let head = EntryHead { life: head.life.clone(), type_url: self.type_url(EXPIRED), ..*head };
+        Entry::new(head, tombstone.key(), &[])
+    }
+
+    /// Makes a version the winner, unless it is an expiry that this node's default replaces.
+    fn put_or_default(&self, index: &mut Index, now: Time, version: &Entry) {
+        if !self.restore_default(index, now, version) {
+            self.put_shared(index, version);
+        }
     }
 
     fn is_new_winner(&self, now: Time, key: &str, candidate: Rank) -> bool {
@@ -79,7 +95,7 @@ impl Store {
             return;
         }
         if index.value_size_with(&version).1 <= room.max(index.value_size().1) {
-            return self.put_shared(&mut index, &version);
+            return self.put_or_default(&mut index, now, &version);
         }
         self.shared.changes.lock().refused += 1;
         self.put_placeholder(&mut index, now, key, (version.seq(), &version.head().life));
@@ -139,7 +155,8 @@ impl Store {
             if version.head().deleted {
                 index.remove(version.key());
             } else {
-                self.put_shared(&mut index, &self.without_value(now, &version));
+                let expiry = self.as_expiry(&self.without_value(now, &version));
+                self.put_or_default(&mut index, now, &expiry);
             }
             self.note_shared(version.key());
         }

@@ -13,15 +13,15 @@ use crate::error::Result;
 use crate::model::LifeId;
 use crate::store::entries::entry::Entry;
 use crate::time::Time;
-use crate::wire::shared::{Head, Writer};
+use crate::wire::shared::{EXPIRED, Head, Writer};
 
 /// Bytes that a version counts besides its key, value and type URL: about those of its head.
 pub(super) const OVERHEAD: usize = 64;
 
-/// The stamp of a default. A real write or deletion has a higher one.
+/// The stamp of a key's first default. A real write or deletion has a higher one.
 pub(super) const DEFAULT_STAMP: u64 = 0;
 
-/// The type URL of a placeholder. A real tombstone has none.
+/// The type URL of a placeholder. A deletion has none.
 pub(super) const PLACEHOLDER: &str = "refused";
 
 /// Orders the versions of a key: stamp, writer, and whether it is deleted. So an expired value
@@ -36,7 +36,12 @@ pub fn rank(version: &Entry) -> Rank {
 /// Whether this stands for a version that the node's limits have refused. It hides older versions
 /// as a tombstone does, but is never published or saved.
 pub(super) fn is_placeholder(version: &Entry) -> bool {
-    version.head().deleted && !version.type_url().is_empty()
+    version.head().deleted && version.type_url() == PLACEHOLDER
+}
+
+/// Whether this is the tombstone of a value that has expired, and that nobody has deleted.
+pub(super) fn is_expiry(version: &Entry) -> bool {
+    version.head().deleted && version.type_url() == EXPIRED
 }
 
 /// Whether a version of the rank `other` replaces `winner`. A placeholder also yields to the

@@ -2,6 +2,8 @@
 //!
 //! Either may be outdated. Node A restores `limit=10` while the running node B has `limit=20`.
 //! Subscribers on A must see only 20.
+//!
+//! A node remembers its defaults, and writes one again when the value that has replaced it expires.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -9,31 +11,27 @@ use crate::error::{Error, Result, Status, shown};
 use crate::lock::Mutex;
 use crate::store::entries::entry::Entry;
 use crate::store::shared::draft::Draft;
-use crate::store::shared::index::{DEFAULT_STAMP, Index};
+use crate::store::shared::index::{DEFAULT_STAMP, Index, is_expiry};
 use crate::store::{SetRequest, Store};
 use crate::time::Time;
+use crate::wire::frame::COUNTER_LIMIT;
 
 /// Changes only under the write lock of the index.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct Startup {
-    /// The defaults that wait for the first sync; `None` after it.
-    defaults: Mutex<Option<Index>>,
+    /// The application's first default of each key.
+    defaults: Mutex<Index>,
+    /// The first sync has happened.
+    is_finished: AtomicBool,
     has_restored: AtomicBool,
     is_hiding: AtomicBool,
-}
-
-impl Default for Startup {
-    fn default() -> Startup {
-        let (has_restored, is_hiding) = Default::default();
-        Startup { defaults: Mutex::new(Some(Index::default())), has_restored, is_hiding }
-    }
 }
 
 impl Startup {
     /// Notes that versions come from a file.
     pub(super) fn note_restored(&self) {
         self.has_restored.store(true, Ordering::Relaxed);
-        self.is_hiding.store(self.defaults.lock().is_some(), Ordering::Relaxed);
+        self.is_hiding.store(!self.is_finished.load(Ordering::Relaxed), Ordering::Relaxed);
     }
 }
 
@@ -53,8 +51,8 @@ impl Store {
         self.shared.startup.is_hiding.load(Ordering::Relaxed)
     }
 
-    /// Writes a value that loses to every real write or deletion, unless the key has a version.
-    /// Before the first sync, the write waits for it. Returns a sequence number as
+    /// Writes a value that loses to every real write or deletion, unless the key has a value or was
+    /// deleted. Before the first sync, the write waits for it. Returns a sequence number as
     /// [`Store::share`] does, if the value was published now.
     ///
     /// # Errors
@@ -81,34 +79,86 @@ impl Store {
         };
         let version = self.try_version_of(now, draft)?;
         let mut index = self.shared.index.write();
-        let mut defaults = self.shared.startup.defaults.lock();
-        let Some(waiting) = defaults.as_mut() else {
-            return self.put_default(&mut index, &version);
-        };
-        if waiting.get(key).is_none() {
-            self.check_room(waiting, &version)?;
-            waiting.put(version);
+        let remembered = self.remember_default(&version);
+        if !self.shared.startup.is_finished.load(Ordering::Relaxed) {
+            return remembered.map(|()| None);
         }
-        Ok(None)
+        // The defaults of deleted keys may have used up the room, which must not fail this write.
+        self.put_default(&mut index, &version)
     }
 
-    fn put_default(&self, index: &mut Index, version: &Entry) -> Result<Option<u64>> {
-        // Also if that version is a default: replacing it would make the value flap in a rollout.
-        if index.get(version.key()).is_some() {
+    fn remember_default(&self, default: &Entry) -> Result<()> {
+        let mut defaults = self.shared.startup.defaults.lock();
+        if defaults.get(default.key()).is_none() {
+            self.check_room(&defaults, default)?;
+            defaults.put(default.clone());
+        }
+        Ok(())
+    }
+
+    fn put_default(&self, index: &mut Index, default: &Entry) -> Result<Option<u64>> {
+        match index.get(default.key()).cloned() {
+            None => self.put_own(index, default).map(Some),
+            Some(old) if is_expiry(&old) => {
+                self.replace_expiry(index, default.head().received, &old, default)
+            }
+            // Also if it is a default: replacing it would make the value flap in a rollout.
+            Some(_) => Ok(None),
+        }
+    }
+
+    /// Writes `default` with the lowest stamp that beats `expiry`, so that it still loses to a
+    /// later write or deletion that this node has not seen.
+    fn replace_expiry(
+        &self,
+        index: &mut Index,
+        now: Time,
+        expiry: &Entry,
+        default: &Entry,
+    ) -> Result<Option<u64>> {
+        let stamp = expiry.seq() + 1;
+        if stamp >= COUNTER_LIMIT {
             return Ok(None);
         }
-        self.put_own(index, version).map(Some)
+        let draft = Draft {
+            key: default.key(),
+            writer: self.own_life(),
+            stamp,
+            value: Some((default.type_url(), default.value())),
+            written: now,
+            expires: Time::NEVER,
+        };
+        self.put_own(index, &self.try_version_of(now, draft)?).map(Some)
+    }
+
+    /// Writes this node's default in place of a new winner that is an expiry. Returns whether it
+    /// did. Readers then never see the key without a value.
+    pub(super) fn restore_default(&self, index: &mut Index, now: Time, winner: &Entry) -> bool {
+        let startup = &self.shared.startup;
+        let is_due = is_expiry(winner) && startup.is_finished.load(Ordering::Relaxed);
+        if !is_due || !self.is_synced() || self.check_writable().is_err() {
+            return false;
+        }
+        let Some(default) = startup.defaults.lock().get(winner.key()).cloned() else {
+            return false;
+        };
+        // A write beyond a limit raises an alert, and the key stays without a value.
+        self.replace_expiry(index, now, winner, &default).is_ok_and(|seq| seq.is_some())
     }
 
     /// At the first sync, shows the restored values to subscriptions and writes the defaults.
     pub(in crate::store) fn finish_shared_startup(&self) {
         let mut index = self.shared.index.write();
-        let Some(defaults) = self.shared.startup.defaults.lock().take() else { return };
+        if self.shared.startup.is_finished.swap(true, Ordering::Relaxed) {
+            return;
+        }
+        let defaults: Vec<Entry> =
+            self.shared.startup.defaults.lock().find("", true).cloned().collect();
         if self.shared.startup.is_hiding.swap(false, Ordering::Relaxed) {
             let values = index.find("", true).filter(|version| !version.head().deleted);
             values.for_each(|version| self.hub.shared(version, None));
         }
-        let failures = defaults.find("", true).map(|one| self.put_default(&mut index, one));
+        let failures = defaults.iter().map(|one| self.put_default(&mut index, one));
         let failures: Vec<Error> = failures.filter_map(Result::err).collect();
         drop(index);
         if let Some(first) = failures.first() {

@@ -7,11 +7,21 @@
 //! state. Any other subscriber may have read the value directly, so it gets the deletion.
 
 use crate::model::event::{kind, view_change};
-use crate::store::entries::entry::Entry;
+use crate::store::entries::entry::{Entry, EntryHead, TypeUrl};
 use crate::store::events::queue::mark::{MarkKind, SharedMark};
 use crate::store::events::queue::subscription::bygone::BYGONE_MAX;
 use crate::store::events::queue::subscription::{Lists, Pending};
 use crate::time::Time;
+
+/// A tombstone as subscribers see it. Its type URL only tells the store how the value has ended.
+fn without_type(tombstone: Entry) -> Entry {
+    if tombstone.type_url().is_empty() {
+        return tombstone;
+    }
+    let head = tombstone.head();
+    let head = EntryHead { life: head.life.clone(), type_url: TypeUrl::new(""), ..*head };
+    Entry::new(head, tombstone.key(), &[])
+}
 
 impl Pending {
     /// Offers the version that replaces the value `former`.
@@ -55,6 +65,7 @@ impl Pending {
             self.expired_shared.insert(latest.key().into(), known);
             return None;
         }
+        let latest = if is_set { latest } else { without_type(latest) };
         let kind = if is_set { kind::ENTRY_CHANGED } else { kind::ENTRY_DELETED };
         let (code, entry) = match known {
             _ if !self.subscriber.view => (0, latest),
