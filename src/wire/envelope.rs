@@ -19,6 +19,10 @@ const COMMON_TYPES: [&str; 6] =
 /// Takes the place of that index if the type URL follows in full.
 const OTHER_TYPE: u8 = 0xff;
 
+/// The kind that no envelope has. It replaces the kind of a request that has expired in its lane,
+/// so that the receiver skips the request, and all offsets stay valid.
+pub const VOID: u8 = 0;
+
 /// What an envelope carries. The numbers are request IDs, which the requester chooses.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {
@@ -110,6 +114,11 @@ impl<'a> Envelope<'a> {
     pub fn size(&self) -> usize {
         let body = self.body_size();
         varint_len(body as u64) + body
+    }
+
+    /// The position of the kind within the encoded envelope.
+    pub fn kind_offset(&self) -> usize {
+        varint_len(self.body_size() as u64)
     }
 
     /// Appends the envelope.

@@ -271,7 +271,7 @@ impl Messaging {
                     self.lanes.push(cx.now, life, chunk.clone());
                     self.unmet.on_kept(cx, life);
                     // A request may have been addressed just before the death.
-                    if chunk.has_request {
+                    if chunk.has_request() {
                         cx.store.abandon_requests_to(life);
                     }
                 } else {

@@ -3,9 +3,11 @@
 //!
 //! Consecutive messages to the same receivers share one chunk, so the engine's cost is per chunk.
 
+use std::ops::Range;
 use std::sync::atomic::Ordering::SeqCst;
 use std::sync::atomic::{AtomicBool, AtomicUsize};
 use std::sync::{Arc, OnceLock};
+use std::time::Duration;
 
 use crate::collections::hash::HashSet;
 use crate::error::{Error, Result, Status};
@@ -13,7 +15,7 @@ use crate::lock::Mutex;
 use crate::model::LifeId;
 use crate::store::messages::receipts::Receipts;
 use crate::time::Time;
-use crate::wire::envelope::{Envelope, HEAD_MAX, Kind};
+use crate::wire::envelope::{Envelope, HEAD_MAX, Kind, VOID};
 use crate::wire::frame::Messages;
 
 /// Memory in bytes of a chunk besides its data, and of each lane's reference to it.
@@ -36,7 +38,8 @@ pub(crate) struct Chunk {
     pub receivers: usize,
     /// Number of those members that are on other hosts. The engine counts them.
     pub receivers_off_host: usize,
-    pub has_request: bool,
+    /// For each request, the position of its kind in `bytes`, and its timeout in milliseconds.
+    requests: Vec<(usize, u64)>,
     /// When the engine took it from the buffer.
     pub taken_at: Time,
     /// When its fastest receiver acknowledged it.
@@ -51,6 +54,23 @@ impl Chunk {
         let mut chunk = Chunk::default();
         Envelope { kind: Kind::Gap, topic, type_url: "", value: &[] }.put(&mut chunk.bytes);
         chunk
+    }
+
+    pub(crate) fn has_request(&self) -> bool {
+        !self.requests.is_empty()
+    }
+
+    /// Appends a part of the bytes for a transmission at `now`. Requests whose caller has timed out
+    /// are voided, so that no handler runs them.
+    pub(crate) fn copy_to(&self, out: &mut Vec<u8>, part: Range<usize>, now: Time) {
+        let copied_at = out.len();
+        out.extend_from_slice(&self.bytes[part.clone()]);
+        let first = self.requests.partition_point(|(at, _)| *at < part.start);
+        for (at, timeout_ms) in self.requests[first..].iter().take_while(|(at, _)| *at < part.end) {
+            if self.taken_at + Duration::from_millis(*timeout_ms) <= now {
+                out[copied_at + at - part.start] = VOID;
+            }
+        }
     }
 }
 
@@ -136,7 +156,7 @@ impl SendBuffer {
                 preceding,
                 receivers: receivers.len(),
                 receivers_off_host: 0,
-                has_request: false,
+                requests: Vec::new(),
                 taken_at: Time::default(),
                 first_ack,
                 cost: 0,
@@ -145,9 +165,11 @@ impl SendBuffer {
             queued.chunks.push((receivers.to_vec(), chunk));
         }
         let (_, chunk) = queued.chunks.last_mut().expect("a chunk exists or was just added");
+        if let Kind::Request(_, timeout_ms) = envelope.kind {
+            chunk.requests.push((chunk.bytes.len() + envelope.kind_offset(), timeout_ms));
+        }
         envelope.put(&mut chunk.bytes);
         chunk.count += 1;
-        chunk.has_request |= matches!(envelope.kind, Kind::Request(..));
         chunk.cost += cost;
         self.used.fetch_add(cost, SeqCst);
         queued.cost += cost;

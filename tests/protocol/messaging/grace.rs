@@ -116,6 +116,29 @@ fn open_request_to_one_member_rides_out_an_outage() {
 }
 
 #[test]
+fn request_that_times_out_during_an_outage_is_never_handled() {
+    for (seed, size) in seeds(2).into_iter().zip([8, 100_000]) {
+        let mut test = Test::with_grace(seed, GRACE, LARGE);
+        let request = |test: &mut Test, timeout| {
+            let to = To::MemberWithGrace("m3");
+            test.apps.request(&mut test.world, 0, to, (size, timeout)).unwrap();
+        };
+        test.world.partition(&[3]);
+        // The first is sent and lost. The last waits in the lane, because the receiver is silent.
+        request(&mut test, SECOND);
+        request(&mut test, 60 * SECOND);
+        test.run(2500 * MS);
+        request(&mut test, SECOND);
+        test.run(5 * SECOND);
+        assert_eq!(test.send(To::Member("m3"), 8).map(drop), Ok(()));
+        test.reunite();
+        assert_eq!(test.apps.outcomes, [("ok", 1), ("silent", 2)].into(), "seed {seed}");
+        assert_eq!(test.world.nodes[3].metric("direct_messages_received"), 2, "seed {seed}");
+        assert_eq!(test.gaps_at(3), 0, "seed {seed}");
+    }
+}
+
+#[test]
 fn open_request_ends_with_the_grace() {
     let mut test = Test::with_grace(0, 10 * SECOND, LARGE);
     request_into_outage(&mut test, To::Member("m3"));
