@@ -2255,6 +2255,12 @@ gossip_status gossip_shared_reject(gossip_node node,
 
 // Flag of a listener: it also receives requests, and answers them with gossip_reply.
 #define GOSSIP_SUB_REPLIES 0x20u
+// Flag of a listener: do not wait until the other members know it. It gets a gap if it misses a
+// broadcast meanwhile. For event loops.
+#define GOSSIP_SUB_NO_WAIT 0x40u
+// Flag of a listener: like GOSSIP_SUB_NO_WAIT, without that gap. Wait for GOSSIP_WAIT_LISTENING
+// before you rely on the listener.
+#define GOSSIP_SUB_WAIT_LATER 0x80u
 // Flag of gossip_send: one listener receives the message, round robin. Members that are suspected
 // or slow are used last.
 #define GOSSIP_SEND_ANY 0x1u
@@ -2267,9 +2273,11 @@ gossip_status gossip_shared_reject(gossip_node node,
 
 // Listens on a topic of 1 to 246 bytes until gossip_unsubscribe. The queue gets a
 // GOSSIP_EVENT_MESSAGE with `tag` for each message. A sender's messages arrive in order across all
-// topics of one queue. To know when other members see the listener, use GOSSIP_WAIT_LISTENING.
+// topics of one queue. A synced node waits as for GOSSIP_WAIT_LISTENING, usually for one round
+// trip, so the listener gets every message that is sent after this call, or a gap.
 //
-// flags: 0, or any of GOSSIP_SUB_NO_SELF and GOSSIP_SUB_REPLIES.
+// flags: 0, or any of GOSSIP_SUB_NO_SELF, GOSSIP_SUB_REPLIES, GOSSIP_SUB_NO_WAIT and
+// GOSSIP_SUB_WAIT_LATER.
 //
 // GOSSIP_ERR_INVALID_KEY (the topic), GOSSIP_ERR_LIMIT (each topic counts against
 // max_keys_per_member), GOSSIP_ERR_OBSERVER, GOSSIP_ERR_LEFT, GOSSIP_ERR_BANNED.

@@ -254,6 +254,14 @@ const shareDefault = C.GOSSIP_SHARE_DEFAULT
 // Flag of a listener: it also receives requests, and answers them with gossip_reply.
 const subReplies = C.GOSSIP_SUB_REPLIES
 
+// Flag of a listener: do not wait until the other members know it. It gets a gap if it misses a
+// broadcast meanwhile. For event loops.
+const subNoWait = C.GOSSIP_SUB_NO_WAIT
+
+// Flag of a listener: like GOSSIP_SUB_NO_WAIT, without that gap. Wait for GOSSIP_WAIT_LISTENING
+// before you rely on the listener.
+const subWaitLater = C.GOSSIP_SUB_WAIT_LATER
+
 // Flag of gossip_send: one listener receives the message, round robin. Members that are suspected
 // or slow are used last.
 const sendAny = C.GOSSIP_SEND_ANY

@@ -17,13 +17,19 @@ use crate::ffi::support::handle;
 use crate::ffi::support::input::{self, SHORT_TEXT_MAX, bytes, invalid, optional_text};
 use crate::ffi::support::row::Row;
 use crate::model::keys::TOPIC_MAX;
-use crate::model::{ListenOptions, Listener, To};
+use crate::model::{ListenOptions, ListenStart, Listener, To};
 use crate::store::events::hub::Filter;
 use crate::store::messages::sending::Outgoing;
 use crate::wire::value;
 
 /// Flag of a listener: it also receives requests, and answers them with gossip_reply.
 pub const GOSSIP_SUB_REPLIES: u32 = 32u32;
+/// Flag of a listener: do not wait until the other members know it. It gets a gap if it misses a
+/// broadcast meanwhile. For event loops.
+pub const GOSSIP_SUB_NO_WAIT: u32 = 64u32;
+/// Flag of a listener: like GOSSIP_SUB_NO_WAIT, without that gap. Wait for GOSSIP_WAIT_LISTENING
+/// before you rely on the listener.
+pub const GOSSIP_SUB_WAIT_LATER: u32 = 128u32;
 /// Flag of gossip_send: one listener receives the message, round robin. Members that are suspected
 /// or slow are used last.
 pub const GOSSIP_SEND_ANY: u32 = 1u32;
@@ -107,16 +113,24 @@ pub(super) unsafe fn encoded<'a>(
 }
 
 fn listener(topic: &str, flags: u32) -> Result<Filter> {
-    let flags = input::flags(flags, GOSSIP_SUB_NO_SELF | GOSSIP_SUB_REPLIES)?;
+    let starts = GOSSIP_SUB_NO_WAIT | GOSSIP_SUB_WAIT_LATER;
+    let flags = input::flags(flags, GOSSIP_SUB_NO_SELF | GOSSIP_SUB_REPLIES | starts)?;
     let (no_self, replies) = (flags & GOSSIP_SUB_NO_SELF != 0, flags & GOSSIP_SUB_REPLIES != 0);
-    Ok(Filter::listener(topic, ListenOptions { no_self, replies }))
+    let start = match flags & starts {
+        0 => ListenStart::Wait,
+        GOSSIP_SUB_NO_WAIT => ListenStart::NoWait,
+        _ => ListenStart::WaitLater,
+    };
+    Ok(Filter::listener(topic, ListenOptions { no_self, replies, start }))
 }
 
 /// Listens on a topic of 1 to 246 bytes until gossip_unsubscribe. The queue gets a
 /// GOSSIP_EVENT_MESSAGE with `tag` for each message. A sender's messages arrive in order across all
-/// topics of one queue. To know when other members see the listener, use GOSSIP_WAIT_LISTENING.
+/// topics of one queue. A synced node waits as for GOSSIP_WAIT_LISTENING, usually for one round
+/// trip, so the listener gets every message that is sent after this call, or a gap.
 ///
-/// flags: 0, or any of GOSSIP_SUB_NO_SELF and GOSSIP_SUB_REPLIES.
+/// flags: 0, or any of GOSSIP_SUB_NO_SELF, GOSSIP_SUB_REPLIES, GOSSIP_SUB_NO_WAIT and
+/// GOSSIP_SUB_WAIT_LATER.
 ///
 /// GOSSIP_ERR_INVALID_KEY (the topic), GOSSIP_ERR_LIMIT (each topic counts against
 /// max_keys_per_member), GOSSIP_ERR_OBSERVER, GOSSIP_ERR_LEFT, GOSSIP_ERR_BANNED.

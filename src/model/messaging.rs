@@ -62,12 +62,25 @@ impl<'a> To<'a> {
     }
 }
 
+/// How a new listener deals with the time that other members need to learn of it.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) enum ListenStart {
+    /// The call waits for their confirmation.
+    #[default]
+    Wait,
+    /// They report a gap if they have broadcast meanwhile.
+    NoWait,
+    /// The application waits for their confirmation itself.
+    WaitLater,
+}
+
 /// Options of [`Node::listen`](crate::Node::listen).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[must_use]
 pub struct ListenOptions {
     pub(crate) no_self: bool,
     pub(crate) replies: bool,
+    pub(crate) start: ListenStart,
 }
 
 impl ListenOptions {
@@ -84,6 +97,18 @@ impl ListenOptions {
     /// Also receives requests, which the application must answer.
     pub fn replies(self) -> ListenOptions {
         ListenOptions { replies: true, ..self }
+    }
+
+    /// Returns without waiting until the other members know the listener. It gets a gap if it
+    /// misses a broadcast meanwhile. For event loops; inside a tokio runtime it is the default.
+    pub fn no_wait(self) -> ListenOptions {
+        ListenOptions { start: ListenStart::NoWait, ..self }
+    }
+
+    /// Like [`ListenOptions::no_wait`], without that gap. Call
+    /// [`Node::wait_listening`](crate::Node::wait_listening) before you rely on the listener.
+    pub fn wait_later(self) -> ListenOptions {
+        ListenOptions { start: ListenStart::WaitLater, ..self }
     }
 }
 

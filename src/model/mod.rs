@@ -43,6 +43,7 @@ pub use holders::Holders;
 pub use job::JobOptions;
 pub use life::{Life, LifeId, LifeRef, MemberId};
 pub use listing::{Endpoint, Listing};
+pub(crate) use messaging::ListenStart;
 pub use messaging::{ListenOptions, Listener, ReplyStatus, To};
 pub use metric::Metric;
 pub use ring_range::RingRange;

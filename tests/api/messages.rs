@@ -243,3 +243,27 @@ fn process_that_publishes_and_exits_at_once_loses_nothing() {
     assert!(!errors.contains("may be lost"), "{errors}");
     (0..=255u8).for_each(|n| assert_eq!(next(&mut listener).bytes().first(), Some(&n)));
 }
+
+#[test]
+fn listener_gets_the_messages_that_follow_the_call() {
+    let (a, b) = pair();
+    for topic in (0..100).map(|n| format!("result/{n}")) {
+        let mut listener = b.listen(&topic, ListenOptions::new()).unwrap();
+        assert_eq!(a.send(To::All, &topic, "done").unwrap(), 1);
+        assert_eq!(next(&mut listener).value(), Some("done".into()));
+
+        let _handler = b.on_message(&format!("{topic}/2"), ListenOptions::new(), drop).unwrap();
+        assert_eq!(a.send(To::Any, &format!("{topic}/2"), "done").unwrap(), 1);
+    }
+}
+
+#[test]
+fn listener_on_an_event_loop_gets_the_message_or_a_gap() {
+    let (a, b) = pair();
+    let runtime = tokio::runtime::Builder::new_current_thread().build().unwrap();
+    for topic in (0..200).map(|n| format!("result/{n}")) {
+        let mut listener = runtime.block_on(async { b.listen(&topic, ListenOptions::new()) });
+        let receivers = a.send(To::All, &topic, "done").unwrap();
+        assert!(next(listener.as_mut().unwrap()).is_gap() || receivers == 1);
+    }
+}

@@ -45,6 +45,7 @@ struct send_to {
 struct listen_options {
     bool no_self = false;  ///< skip this node's own messages
     bool replies = false;  ///< also receive requests, each of which needs a reply()
+    bool no_wait = false;  ///< for event loops: get a gap instead of waiting for the other members
 };
 
 /// The status of one member's outcome in request_all().
@@ -205,7 +206,8 @@ private:
         return sent.error();
     }
     static std::uint32_t flags(listen_options how) {
-        return (how.no_self ? GOSSIP_SUB_NO_SELF : 0) | (how.replies ? GOSSIP_SUB_REPLIES : 0);
+        return (how.no_self ? GOSSIP_SUB_NO_SELF : 0) | (how.replies ? GOSSIP_SUB_REPLIES : 0) |
+               (how.no_wait ? GOSSIP_SUB_NO_WAIT : 0);
     }
     gossip_node self() const noexcept { return static_cast<const N *>(this)->raw(); }
 };

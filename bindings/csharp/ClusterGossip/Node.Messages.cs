@@ -159,7 +159,9 @@ namespace ClusterGossip
             new ChangeFilter
             {
                 Key = topic,
-                Listen = (noSelf ? Constants.SubNoSelf : 0) | (replies ? Constants.SubReplies : 0),
+                Listen = (noSelf ? Constants.SubNoSelf : 0) | (replies ? Constants.SubReplies : 0)
+                    // The thread of a UI or a game loop must not wait for the network.
+                    | (SynchronizationContext.Current != null ? Constants.SubNoWait : 0),
             };
 
         private static uint SendFlags(bool anyOne, bool noSelf) =>

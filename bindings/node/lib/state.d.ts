@@ -12,7 +12,7 @@ export interface WriteOptions extends k.SetFlags {
 export type ReadOptions = Pick<k.GetFlags, "departed" | "synced"> & {
     member?: string;
 };
-export interface Filter extends Abortable, Omit<k.SubFlags, "prefix" | "replies"> {
+export interface Filter extends Abortable, Omit<k.SubFlags, "prefix" | "replies" | "noWait" | "waitLater"> {
     /** The default is all entry events. */
     kinds?: readonly k.Kind[];
     key?: string;

@@ -219,3 +219,28 @@ def test_sender_that_exits_at_once_loses_nothing(node: Node) -> None:
     run(code, node.setting("cluster"), node.address)
     node.send("t", "end")
     assert list(iter(lambda: next(messages).value, "end")) == list(range(1000))
+
+
+def test_listener_gets_the_messages_that_follow_the_call(pair: list[Node]) -> None:
+    a, b = pair
+    for node in pair:
+        node.wait_synced(PATIENCE)
+    for number in range(20):
+        with b.listen(f"result/{number}") as messages:
+            receivers = a.send(f"result/{number}", "done")
+            # Only a peer that is late is skipped, and it then reports a gap.
+            assert next(iter(messages)).gap or receivers == 1
+
+
+def test_listener_on_an_event_loop_gets_the_message_or_a_gap(pair: list[Node]) -> None:
+    a, b = pair
+    for node in pair:
+        node.wait_synced(PATIENCE)
+
+    async def main() -> None:
+        for number in range(20):
+            async with b.listen_async(f"result/{number}") as messages:
+                receivers = a.send(f"result/{number}", "done")
+                assert (await messages.__anext__()).gap or receivers == 1
+
+    asyncio.run(main())

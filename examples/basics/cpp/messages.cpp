@@ -17,7 +17,6 @@ int main(int argc, char **argv) {
     return service::run([&](cg::node &node) {
         // An exception is logged, and the listener continues.
         auto listener = node.on_message("news", {}, on_news, service::log_error);
-        node.wait_listening(cg::forever);
         node.send(cg::send_to::all(), "news", argv[1]);
         return listener;
     });

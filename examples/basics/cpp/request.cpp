@@ -20,7 +20,6 @@ static void ask(cg::node &node) try {
 int main() {
     return service::run([](cg::node &node) {
         auto handler = node.on_request("square", square);
-        node.wait_listening(cg::forever);
         ask(node);
         return handler;
     });

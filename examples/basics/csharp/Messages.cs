@@ -19,7 +19,6 @@ internal static class MessagesExample
 
         // No `using`: the handler must stay subscribed while the node finishes its backlog.
         node.OnMessage("news", OnNews);
-        await node.WaitListeningAsync(cancellationToken: stopping);
         node.Send("news", text);
         await Task.Delay(Timeout.Infinite, stopping); // Your application runs here.
     }

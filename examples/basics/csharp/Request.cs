@@ -22,7 +22,6 @@ internal static class RequestExample
 
         // No `using`: the handler must stay subscribed while the node finishes its backlog.
         node.OnRequest("square", request => Square(request));
-        await node.WaitListeningAsync(cancellationToken: stopping);
         try
         {
             Entry reply = await node.RequestAsync("square", 7, timeout: TimeSpan.FromSeconds(5),

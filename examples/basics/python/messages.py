@@ -17,6 +17,5 @@ def on_news(message: Change) -> None:
 
 with join("default") as node, suppress(KeyboardInterrupt):
     node.on_message("news", on_news)
-    node.wait_listening()
     node.send("news", sys.argv[1])
     Event().wait()  # your application runs here

@@ -13,7 +13,6 @@ def square(request: Change) -> int:
 
 with join("default") as node, suppress(KeyboardInterrupt):
     node.on_request("square", square)
-    node.wait_listening()
     try:
         reply = node.request("square", 7, timeout=5)
         print(reply.member, "replied", reply.value, flush=True)

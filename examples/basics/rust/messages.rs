@@ -18,7 +18,6 @@ fn main() -> service::Result<()> {
     let text = std::env::args().nth(1).ok_or("usage: messages TEXT")?;
     service::run(|node| {
         let listener = node.on_message("news", ListenOptions::new(), on_news)?;
-        node.wait_listening(None)?;
         node.send(To::All, "news", text)?;
         Ok(listener)
     })

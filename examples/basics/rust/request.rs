@@ -15,7 +15,6 @@ fn square(request: &Message) -> Result<i64, &'static str> {
 fn main() -> service::Result<()> {
     service::run(|node| {
         let handler = node.on_request("square", square)?;
-        node.wait_listening(None)?;
         match node.request(To::Any, "square", 7, Duration::from_secs(5)) {
             Ok(reply) => {
                 println!("{} replied {}", reply.sender(), reply.value().unwrap_or("".into()));

@@ -1,5 +1,9 @@
-//! With `message_grace`, sends a gap marker for a topic that has arrived too late for a broadcast.
+//! Sends a gap marker for a topic that has arrived too late for a broadcast.
 //!
+//! A listener on an event loop does not wait for its peers at all. Its senders report the age of
+//! their last broadcast, and the listener decides whether that broadcast has followed its start.
+//!
+//! With `message_grace`, every listener gets a gap if its topic outlasts the wait in transit.
 //! Example: B opens a topic during an outage of one second, and stops waiting for A to confirm it.
 //! A then broadcasts on that topic, and skips B. Nobody is declared dead, so no reunion follows.
 //! The sender reports the gap, because B cannot tell whether a late peer has sent anything.
@@ -32,13 +36,11 @@ pub(super) fn on_late_peer_absent(cx: &Context, life: LifeId) {
 
 impl LateTopics {
     pub(super) fn on_added(&mut self, cx: &Context, life: LifeId) {
-        if !cx.settings.message_grace.is_zero() {
-            // A job may broadcast before the first periodic call has started the recording.
-            if self.joined.is_empty() {
-                self.prune(cx);
-            }
-            self.joined.insert(life, cx.now);
+        // A job may broadcast before the first periodic call has started the recording.
+        if self.joined.is_empty() {
+            self.prune(cx);
         }
+        self.joined.insert(life, cx.now);
     }
 
     pub(super) fn mark(&self, cx: &Context, lanes: &mut Lanes) {
@@ -57,22 +59,25 @@ impl LateTopics {
             // If the topic is on time, its member is still waiting for the confirmation. It waits
             // for three RTTs, but this node sees neither the transit time nor that member's RTT.
             let wait = LATE.max(2 * cx.members.rtt(life).unwrap_or_default());
-            if life != cx.me()
-                && is_reachable(cx, life)
-                && since <= missed.last_broadcast
-                && cx.now.since(since) >= wait
-            {
-                let topic = &missed.interest.key()[TOPIC_PREFIX.len()..];
-                lanes.push(cx.now, life, Arc::new(Chunk::gap(topic)));
+            if life == cx.me() || !is_reachable(cx, life) {
+                continue;
             }
+            let topic = &missed.interest.key()[TOPIC_PREFIX.len()..];
+            let is_late = since <= missed.last_broadcast && cx.now.since(since) >= wait;
+            let marker = if is_late && !cx.settings.message_grace.is_zero() {
+                Chunk::gap(topic)
+            } else if missed.is_unconfirmed() && opened.back(wait) <= missed.last_broadcast {
+                Chunk::gap_if_older(topic, cx.now.since(missed.last_broadcast))
+            } else {
+                continue;
+            };
+            lanes.push(cx.now, life, Arc::new(marker));
         }
     }
 
     pub(super) fn prune(&mut self, cx: &Context) {
-        let grace = cx.settings.message_grace;
-        if !grace.is_zero() {
-            cx.store.messages.broadcasts.retain(cx.now, grace);
-            self.joined.retain(|_, joined| cx.now < *joined + grace);
-        }
+        let age = cx.settings.message_grace.max(LATE);
+        cx.store.messages.broadcasts.retain(cx.now, age);
+        self.joined.retain(|_, joined| cx.now < *joined + age);
     }
 }

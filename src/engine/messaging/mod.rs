@@ -240,7 +240,8 @@ impl Messaging {
         }
         self.listening.advance(cx);
         let deadline = cx.store.messages.requests.next_deadline();
-        let due = self.lanes.due().min(self.listening.due()).min(deadline);
+        let review = cx.store.review_early_broadcasts(cx.now);
+        let due = self.lanes.due().min(self.listening.due()).min(deadline).min(review);
         cx.timers.set(Timer::Messages, due.min(self.linger_until.unwrap_or(Time::NEVER)));
     }
 

@@ -6,12 +6,20 @@ use crate::collections::hash::HashMap;
 use crate::lock::Mutex;
 use crate::model::keys::TOPIC_PREFIX;
 use crate::store::entries::entry::Entry;
+use crate::store::messages::interest::unconfirmed_since;
 use crate::time::Time;
 
 /// A topic that has arrived after a broadcast on it. The engine decides whether it was late.
 pub(crate) struct Missed {
     pub(crate) interest: Entry,
     pub(crate) last_broadcast: Time,
+}
+
+impl Missed {
+    /// Whether the listener has not waited for its peers.
+    pub(crate) fn is_unconfirmed(&self) -> bool {
+        unconfirmed_since(&self.interest).is_some()
+    }
 }
 
 #[derive(Default)]

@@ -51,8 +51,17 @@ pub(crate) struct Chunk {
 impl Chunk {
     /// A gap marker for a topic, or for all topics if `topic` is empty.
     pub(crate) fn gap(topic: &str) -> Chunk {
+        Chunk::gap_with(topic, &[])
+    }
+
+    /// A gap marker that counts only if the topic's listener is older than `age`.
+    pub(crate) fn gap_if_older(topic: &str, age: Duration) -> Chunk {
+        Chunk::gap_with(topic, &(age.as_micros() as u64).to_le_bytes())
+    }
+
+    fn gap_with(topic: &str, value: &[u8]) -> Chunk {
         let mut chunk = Chunk::default();
-        Envelope { kind: Kind::Gap, topic, type_url: "", value: &[] }.put(&mut chunk.bytes);
+        Envelope { kind: Kind::Gap, topic, type_url: "", value }.put(&mut chunk.bytes);
         chunk
     }
 

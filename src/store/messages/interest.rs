@@ -7,12 +7,12 @@ use std::sync::atomic::{AtomicBool, AtomicU64};
 
 use crate::error::{Result, Status, node_closed, shown};
 use crate::lock::Mutex;
-use crate::model::Listener;
 use crate::model::keys::{TOPIC_PREFIX, check_topic, topic_key};
+use crate::model::{ListenStart, Listener};
 use crate::store::Store;
 use crate::store::entries::entry::Entry;
 use crate::store::entries::writer::{SetRequest, Write};
-use crate::store::events::hub::Filter;
+use crate::store::events::hub::{Filter, Subject};
 use crate::store::events::listeners::Audience;
 use crate::store::events::queue::Queue;
 use crate::store::messages::requests::NOT_LISTENING;
@@ -23,6 +23,21 @@ const REPLIES: u8 = 1;
 
 pub(super) fn replies(interest: &Entry) -> bool {
     interest.value().first().is_some_and(|flags| flags & REPLIES != 0)
+}
+
+/// When a listener started that did not wait for its peers, by its own node's clock. The time
+/// follows the flags, and asks the senders to report the broadcasts that the listener has missed.
+pub(super) fn unconfirmed_since(interest: &Entry) -> Option<Time> {
+    let micros = interest.value().get(1..)?.first_chunk()?;
+    Some(Time::from_micros(u64::from_le_bytes(*micros)))
+}
+
+fn interest_value(replies: bool, unconfirmed_since: Option<Time>) -> Vec<u8> {
+    let flags = if replies { REPLIES } else { 0 };
+    match unconfirmed_since {
+        Some(since) => [&[flags][..], &since.as_micros().to_le_bytes()].concat(),
+        None => replies.then_some(flags).into_iter().collect(),
+    }
 }
 
 /// The publication state of this node's topics.
@@ -86,24 +101,30 @@ impl Store {
         // Topics without a listener must not count against the key limit.
         self.settle_listeners(now);
         self.hub.set_mailboxes(&self.messages.mailboxes);
+        let is_unconfirmed =
+            matches!(filter.subject, Subject::Topic(it) if it.start == ListenStart::NoWait);
         self.subscribe(now, filter, queue, sub, tag).map_err(|_| node_closed())?;
-        self.publish_interest(now, &topic).map_err(|error| {
+        self.publish_interest(now, &topic, is_unconfirmed).map_err(|error| {
             self.hub.unsubscribe(sub);
             error.within(format_args!("cannot listen on {}", shown(&topic)))
         })
     }
 
     /// Makes the entry of a topic match this node's listeners.
-    fn publish_interest(&self, now: Time, topic: &str) -> Result<()> {
+    fn publish_interest(&self, now: Time, topic: &str, is_unconfirmed: bool) -> Result<()> {
         let interest = &self.messages.interest;
         let mut outdated = interest.outdated.lock();
         let has =
             |is_request| self.hub.has_listener(topic, Audience { is_local: false, is_request });
         let listens = has(false) && !interest.withdrawn.lock().contains(topic);
-        let value: &[u8] = if has(true) { &[REPLIES] } else { &[] };
+        let key = topic_key(topic);
+        // Only the first listener of a topic changes what the senders do.
+        let published = self.entry(&key, self.own).filter(|entry| !entry.head().deleted);
+        let since = published.map_or(is_unconfirmed.then_some(now), |it| unconfirmed_since(&it));
+        let value = interest_value(has(true), since);
         let write =
-            if listens { Write::Set(SetRequest::if_changed("", value)) } else { Write::Delete };
-        match self.write(now, &topic_key(topic), write) {
+            if listens { Write::Set(SetRequest::if_changed("", &value)) } else { Write::Delete };
+        match self.write(now, &key, write) {
             Ok(seq) => {
                 interest.changed.fetch_max(seq, SeqCst);
                 interest.added.fetch_max(if listens { seq } else { 0 }, SeqCst);
@@ -120,7 +141,7 @@ impl Store {
     fn update_interests(&self, now: Time, topics: impl IntoIterator<Item: AsRef<str>>) {
         for topic in topics {
             // Fails after the node has left, or during a ban, after which it is retried.
-            let _ = self.publish_interest(now, topic.as_ref());
+            let _ = self.publish_interest(now, topic.as_ref(), false);
         }
     }
 

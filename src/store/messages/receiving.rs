@@ -8,11 +8,13 @@ use crate::collections::allocation;
 use crate::error::{Status, shown};
 use crate::lock::Mutex;
 use crate::model::event::Level;
+use crate::model::keys::topic_key;
 use crate::model::{LifeRef, ReplyStatus};
 use crate::store::Store;
 use crate::store::entries::entry::{ENTRY_OVERHEAD, Entry, EntryHead, Origin};
 use crate::store::events::listeners::Audience;
 use crate::store::events::queue::bundle::{Bundler, Cursor, Unread};
+use crate::store::messages::interest::unconfirmed_since;
 use crate::store::messages::requests::{Incoming, NOT_LISTENING, TIMEOUT_MAX};
 use crate::time::Time;
 use crate::wire::envelope::{Envelope, Kind};
@@ -24,6 +26,16 @@ const FREED_PARTS: usize = 32;
 /// Minimum interval between warnings about a full receive buffer.
 const WARNING_INTERVAL: Duration = Duration::from_secs(30);
 
+/// A sender's report that it has broadcast on a topic shortly before it learned of this node's
+/// listener.
+struct EarlyBroadcast {
+    sender: LifeRef,
+    topic: Box<str>,
+    /// The time between the broadcast and the report.
+    age: Duration,
+    received: Time,
+}
+
 /// The receiving state of a node.
 #[derive(Default)]
 pub(crate) struct Reception {
@@ -33,6 +45,8 @@ pub(crate) struct Reception {
     is_closed: AtomicBool,
     headroom: allocation::Headroom,
     next_warning: Mutex<Time>,
+    /// The broadcasts that seem to precede their listener. No other lock is taken under this one.
+    early_broadcasts: Mutex<Vec<EarlyBroadcast>>,
 }
 
 impl Reception {
@@ -97,7 +111,20 @@ impl<'a> Delivery<'a> {
             // This marker always starts a backlog, so a second one repeats the same loss. Skipping
             // it keeps a frame full of markers from costing one pass over all topics for each.
             Kind::Gap if topic.is_empty() && self.has_reported_all_topics => {}
-            Kind::Gap => self.gap(topic),
+            Kind::Gap => match value.first_chunk() {
+                Some(age) => self.gap_if_older(topic, u64::from_le_bytes(*age)),
+                None => self.gap(topic),
+            },
+        }
+    }
+
+    fn gap_if_older(&mut self, topic: &str, age_us: u64) {
+        let (sender, age) = (self.sender.clone(), Duration::from_micros(age_us));
+        let broadcast = EarlyBroadcast { sender, topic: topic.into(), age, received: self.now };
+        if self.store.may_have_missed(self.now, &broadcast) {
+            self.gap(topic);
+        } else {
+            self.store.messages.reception.early_broadcasts.lock().push(broadcast);
         }
     }
 
@@ -172,6 +199,29 @@ impl<'a> Delivery<'a> {
 }
 
 impl Store {
+    /// Whether a broadcast may have followed the start of the topic's listener. The report's time
+    /// in transit only makes the listener older, so no synchronized clocks are needed.
+    fn may_have_missed(&self, now: Time, broadcast: &EarlyBroadcast) -> bool {
+        let interest = self.entry(&topic_key(&broadcast.topic), self.own);
+        let since = interest.as_ref().and_then(unconfirmed_since);
+        since.is_some_and(|since| broadcast.age <= now.since(since))
+    }
+
+    /// Checks the early broadcasts once more, because the time of an engine call is read before
+    /// its packets are, and so can precede a report. Returns when to call it again.
+    pub(crate) fn review_early_broadcasts(&self, now: Time) -> Time {
+        let mut waiting = self.messages.reception.early_broadcasts.lock();
+        let due: Vec<_> = waiting.extract_if(.., |it| it.received < now).collect();
+        let next = if waiting.is_empty() { Time::NEVER } else { now + Duration::from_micros(1) };
+        drop(waiting);
+        for broadcast in due.iter().filter(|it| self.may_have_missed(now, it)) {
+            let mut delivery = Delivery::new(self, now, &broadcast.sender);
+            delivery.gap(&broadcast.topic);
+            delivery.finish();
+        }
+        next
+    }
+
     pub(super) fn deliver_locally(&self, now: Time, envelope: Envelope<'_>) {
         let own = self.own_life();
         let mut delivery = Delivery::new(self, now, &own);

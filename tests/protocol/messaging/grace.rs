@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use cluster_gossip::store::events::hub::Filter;
 use cluster_gossip::store::events::queue::Queue;
+use cluster_gossip::store::messages::sending::Outgoing;
 use cluster_gossip::{ListenOptions, Status, To};
 use gossip_sim::checks::messages::ORDERED;
 use gossip_sim::run::{MS, SECOND, seeds};
@@ -441,5 +442,35 @@ fn joining_a_busy_topic_causes_no_gap() {
         }
         assert_eq!(test.listeners_with_grace(), 5);
         assert_eq!(test.world.sum("direct_message_gaps"), 0);
+    }
+}
+
+/// Whether a listener that does not wait gets a gap for a broadcast at its start, or `earlier`.
+fn has_gap_without_waiting(seed: u64, grace: Duration, earlier: Option<Duration>) -> bool {
+    let mut test = Test::with_grace(seed, grace, LARGE);
+    let broadcast = |test: &mut Test| {
+        let message = Outgoing { to: To::All, topic: "new", type_url: "", value: &[] };
+        assert_eq!(test.world.nodes[0].store.send(test.world.now, message), Ok(0));
+        test.world.call(0, |engine, now| engine.handle_dirty(now));
+    };
+    if let Some(earlier) = earlier {
+        broadcast(&mut test);
+        test.run(earlier);
+    }
+    let (filter, queue) = (Filter::listener("new", ListenOptions::new().no_wait()), Queue::new(0));
+    test.world.nodes[3].store.listen(test.world.now, filter, &queue, (1, 0)).unwrap();
+    test.world.call(3, |engine, now| engine.handle_dirty(now));
+    if earlier.is_none() {
+        broadcast(&mut test);
+    }
+    test.run(SECOND);
+    test.gaps_at(3) > 0
+}
+
+#[test]
+fn listener_that_does_not_wait_gets_a_gap_only_for_a_broadcast_after_its_start() {
+    for (seed, grace) in seeds(2).into_iter().zip([GRACE, Duration::ZERO]) {
+        assert!(has_gap_without_waiting(seed, grace, None), "seed {seed}");
+        assert!(!has_gap_without_waiting(seed, grace, Some(50 * MS)), "seed {seed}");
     }
 }

@@ -323,6 +323,18 @@ namespace ClusterGossip.Interop
         internal const uint SubReplies = 0x20;
 
         /// <summary>
+        /// Flag of a listener: do not wait until the other members know it. It gets a gap if it
+        /// misses a broadcast meanwhile. For event loops.
+        /// </summary>
+        internal const uint SubNoWait = 0x40;
+
+        /// <summary>
+        /// Flag of a listener: like GOSSIP_SUB_NO_WAIT, without that gap. Wait for
+        /// GOSSIP_WAIT_LISTENING before you rely on the listener.
+        /// </summary>
+        internal const uint SubWaitLater = 0x80;
+
+        /// <summary>
         /// Flag of gossip_send: one listener receives the message, round robin. Members that are
         /// suspected or slow are used last.
         /// </summary>

@@ -65,6 +65,8 @@ export declare const CHECK_INTERVAL_MS = 2000;
 export declare const CHECK_TIMEOUT_MS = 5000;
 export declare const SHARE_DEFAULT = 2;
 export declare const SUB_REPLIES = 32;
+export declare const SUB_NO_WAIT = 64;
+export declare const SUB_WAIT_LATER = 128;
 export declare const SEND_ANY = 1;
 export declare const SEND_NO_SELF = 2;
 export declare const SEND_WITH_GRACE = 4;
@@ -196,6 +198,7 @@ export type ReplyStatus = keyof typeof ReplyStatus;
 export declare const Held: {
     all: number;
     majority: number;
+    present: number;
 };
 export type Held = keyof typeof Held;
 export interface GetFlags {
@@ -306,6 +309,16 @@ export interface SubFlags {
     shared?: boolean;
     /** Flag of a listener: it also receives requests, and answers them with gossip_reply. */
     replies?: boolean;
+    /**
+     * Flag of a listener: do not wait until the other members know it. It gets a gap if it misses a
+     * broadcast meanwhile. For event loops.
+     */
+    noWait?: boolean;
+    /**
+     * Flag of a listener: like GOSSIP_SUB_NO_WAIT, without that gap. Wait for GOSSIP_WAIT_LISTENING
+     * before you rely on the listener.
+     */
+    waitLater?: boolean;
 }
 export declare const subFlags: (options: SubFlags) => number;
 export interface WatchFlags {

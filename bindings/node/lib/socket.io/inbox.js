@@ -54,7 +54,7 @@ class Inbox extends listener_1.Listener {
     wakeups;
     isHandling = false;
     constructor(node, topic, handle, onError) {
-        const flags = (0, constants_1.subFlags)({ noSelf: true, replies: true });
+        const flags = (0, constants_1.subFlags)({ noSelf: true, replies: true, waitLater: true });
         super(node, (queue) => c.gossip_listen_queue(node, topic, flags, queue, 0), {});
         this.handle = handle;
         this.onError = onError;

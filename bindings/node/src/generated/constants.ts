@@ -67,6 +67,8 @@ export const CHECK_INTERVAL_MS = 2000;
 export const CHECK_TIMEOUT_MS = 5000;
 export const SHARE_DEFAULT = 2;
 export const SUB_REPLIES = 0x20;
+export const SUB_NO_WAIT = 0x40;
+export const SUB_WAIT_LATER = 0x80;
 export const SEND_ANY = 0x1;
 export const SEND_NO_SELF = 0x2;
 export const SEND_WITH_GRACE = 0x4;
@@ -244,6 +246,7 @@ export const ReplyStatusNames = new Map(
 export const Held = {
   all: 0,
   majority: -1,
+  present: -2,
 };
 export type Held = keyof typeof Held;
 /** @internal */
@@ -403,6 +406,16 @@ export interface SubFlags {
   shared?: boolean;
   /** Flag of a listener: it also receives requests, and answers them with gossip_reply. */
   replies?: boolean;
+  /**
+   * Flag of a listener: do not wait until the other members know it. It gets a gap if it misses a
+   * broadcast meanwhile. For event loops.
+   */
+  noWait?: boolean;
+  /**
+   * Flag of a listener: like GOSSIP_SUB_NO_WAIT, without that gap. Wait for GOSSIP_WAIT_LISTENING
+   * before you rely on the listener.
+   */
+  waitLater?: boolean;
 }
 export const subFlags = (options: SubFlags): number => {
   named(options);
@@ -412,7 +425,9 @@ export const subFlags = (options: SubFlags): number => {
     (options.prefix ? 0x4 : 0) |
     (options.view ? 0x8 : 0) |
     (options.shared ? 0x10 : 0) |
-    (options.replies ? 0x20 : 0)
+    (options.replies ? 0x20 : 0) |
+    (options.noWait ? 0x40 : 0) |
+    (options.waitLater ? 0x80 : 0)
   );
 };
 

@@ -24,7 +24,7 @@ export class Inbox extends Listener {
     private readonly handle: (message: Change) => void,
     private readonly onError: (error: unknown) => void,
   ) {
-    const flags = subFlags({ noSelf: true, replies: true });
+    const flags = subFlags({ noSelf: true, replies: true, waitLater: true });
     super(node, (queue) => c.gossip_listen_queue(node, topic, flags, queue, 0), {});
     // Counts as a running loop, so that a leaving node waits for the backlog.
     this[Symbol.asyncIterator]();

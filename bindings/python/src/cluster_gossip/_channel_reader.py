@@ -48,7 +48,7 @@ class Reader:
     def listen(self, topic: str, handler: Callable[[Change], None]) -> Unsubscribe:
         tag, subscription = next(self._tags), c_uint64()
         with self._lock:
-            self._node._listener(topic, False)(self._queue, tag, subscription)
+            self._node._listener(topic, False, wait_later=True)(self._queue, tag, subscription)
             self._handlers[tag] = handler
 
         def unsubscribe() -> None:

@@ -248,6 +248,12 @@ CHECK_TIMEOUT_MS = 5000
 SHARE_DEFAULT = 2
 #: Flag of a listener: it also receives requests, and answers them with gossip_reply.
 SUB_REPLIES = 0x20
+#: Flag of a listener: do not wait until the other members know it. It gets a gap if it misses a
+#: broadcast meanwhile. For event loops.
+SUB_NO_WAIT = 0x40
+#: Flag of a listener: like GOSSIP_SUB_NO_WAIT, without that gap. Wait for GOSSIP_WAIT_LISTENING
+#: before you rely on the listener.
+SUB_WAIT_LATER = 0x80
 #: Flag of gossip_send: one listener receives the message, round robin. Members that are suspected
 #: or slow are used last.
 SEND_ANY = 0x1

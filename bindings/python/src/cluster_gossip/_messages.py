@@ -6,7 +6,7 @@ import asyncio
 from contextlib import closing, contextmanager, suppress
 from typing import Awaitable, Callable, Iterator, NamedTuple, TypeVar
 
-from . import _calls, _constants, _encoding, errors
+from . import _calls, _constants, _encoding, _green, errors
 from ._constants import SEND_ANY, SEND_NO_SELF, SUB_NO_SELF, SUB_REPLIES, ReplyStatus
 from ._dispatch import Callback, Subscription, check_callback, dispatcher, logger
 from ._feeds import AsyncChanges, Changes
@@ -60,6 +60,9 @@ class Messaging(OpenNode):
 
     def listen(self, topic: str, *, no_self: bool = False, replies: bool = False) -> Changes:
         """Iterates over a topic's messages. ``member`` is the sender, and ``gap`` reports a loss.
+
+        The listener gets every message that is sent after this call, or a gap. Except on an event
+        loop, the call waits like :meth:`wait_listening` if the node is synced.
 
         With ``replies``, the listener also receives requests, and must :meth:`reply` to them.
         Closing the listener refuses the requests that it has not handed out.
@@ -249,8 +252,14 @@ class Messaging(OpenNode):
         """Like :meth:`wait_send_room`, for asyncio."""
         await goal(self, _constants.WAIT_SEND_ROOM, size).wait_once_async(timeout)
 
-    def _listener(self, topic: str, no_self: bool, replies: bool = False) -> Subscribe:
+    def _listener(
+        self, topic: str, no_self: bool, replies: bool = False, *, wait_later: bool = False
+    ) -> Subscribe:
         flags = (SUB_NO_SELF if no_self else 0) | (SUB_REPLIES if replies else 0)
+        if wait_later:
+            flags |= _constants.SUB_WAIT_LATER
+        elif asyncio._get_running_loop() is not None or _green.is_patched():
+            flags |= _constants.SUB_NO_WAIT
         return lambda to, *sink: _calls.gossip_listen_queue(self._id, topic, flags, to.id, *sink)
 
     def _request(

@@ -28,6 +28,7 @@ from ._backplane import (
     setup_lock,
 )
 from ._feeds import AsyncChanges, Changes
+from ._listeners import AsyncListener, Listener
 from ._node import Node
 from ._records import Change
 from ._settings import takes_secrets
@@ -149,7 +150,7 @@ class GossipManager(_Manager, PubSubManager):  # type: ignore[misc]
         with setup_lock():
             if self._needs_listener():
                 node = self.get_node()
-                self._messages = node.listen(self._topic)
+                self._messages = Listener(node, node._listener(self._topic, False, wait_later=True))
                 self._begin_listening(node)
                 super().initialize()
 
@@ -225,7 +226,8 @@ class AsyncGossipManager(_Manager, AsyncPubSubManager):  # type: ignore[misc]
         """Starts listening, unless the manager already listens or is write-only."""
         if self._needs_listener():
             node = self.get_node()
-            self._messages = node.listen_async(self._topic)
+            subscribe = node._listener(self._topic, False, wait_later=True)
+            self._messages = AsyncListener(node, subscribe)
             self._begin_listening(node)
             super().initialize()
 

@@ -44,9 +44,6 @@ func run(ctx context.Context, text string) error {
 		return err
 	}
 	go printNews(news)
-	if err := node.WaitListening(ctx); err != nil {
-		return err
-	}
 	if _, err := node.Send(cg.ToAll(), "news", cg.Text(text)); err != nil {
 		return err
 	}

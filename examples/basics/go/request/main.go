@@ -45,9 +45,6 @@ func run(ctx context.Context) error {
 	if err := node.OnRequest(context.Background(), "square", square); err != nil {
 		return err
 	}
-	if err := node.WaitListening(ctx); err != nil {
-		return err
-	}
 	ask(ctx, node)
 	<-ctx.Done() // Your application runs here.
 	return nil

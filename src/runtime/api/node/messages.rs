@@ -56,8 +56,11 @@ impl Node {
     }
 
     /// Listens on a topic until the result is dropped. It yields [`Event::Message`], and finally
-    /// [`Event::Closed`]. Other members learn of the listener shortly afterwards; see
-    /// [`Node::wait_listening`].
+    /// [`Event::Closed`].
+    ///
+    /// The listener gets every message that is sent after this call, or a gap. For that, a synced
+    /// node waits like [`Node::wait_listening`], except inside a tokio runtime or with
+    /// [`ListenOptions::no_wait`].
     ///
     /// From the first read on, [`Node::leave`] on another thread or task waits until the listener's
     /// messages are handled, so drop a listener that you no longer read. That refuses its waiting

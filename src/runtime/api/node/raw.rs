@@ -5,10 +5,12 @@ use std::sync::Arc;
 
 use super::Node;
 use crate::error::{Error, Result, Status};
-use crate::runtime::host::clock;
+use crate::model::{ListenOptions, ListenStart};
+use crate::runtime::host::{clock, signals, worker};
 use crate::runtime::task::dispatcher::Callback;
-use crate::store::events::hub::{Filter, SubscribeError};
+use crate::store::events::hub::{Filter, Subject, SubscribeError};
 use crate::store::events::queue::Queue;
+use crate::store::goal::Goal;
 
 impl Node {
     /// Subscribes a queue. Events carry the numbers `subscription` and `tag`.
@@ -17,14 +19,17 @@ impl Node {
     /// `Closed`: the node or the queue was closed.
     pub(crate) fn subscribe_queue(
         &self,
-        filter: Filter,
+        mut filter: Filter,
         queue: &Arc<Queue>,
         subscription: u64,
         tag: u64,
     ) -> Result<()> {
         filter.check()?;
         if filter.is_listener() {
-            return self.store()?.listen(clock::now(), filter, queue, (subscription, tag));
+            let waits = self.choose_listen_start(&mut filter);
+            self.store()?.listen(clock::now(), filter, queue, (subscription, tag))?;
+            self.await_listeners_if(waits);
+            return Ok(());
         }
         self.await_positions_of(&filter);
         self.store()?.subscribe(clock::now(), filter, queue, subscription, tag).map_err(|e| {
@@ -39,14 +44,41 @@ impl Node {
     /// Subscribes a callback. On failure it is returned, and was not called.
     pub(crate) fn subscribe_raw_callback(
         &self,
-        filter: Filter,
+        mut filter: Filter,
         subscription: u64,
         callback: Callback,
     ) -> result::Result<(), (Error, Callback)> {
         self.await_positions_of(&filter);
-        match filter.check().and_then(|()| self.open_shared()) {
-            Ok(shared) => shared.dispatcher.subscribe(filter, subscription, callback),
-            Err(e) => Err((e, callback)),
+        let shared = match filter.check().and_then(|()| self.open_shared()) {
+            Ok(shared) => shared,
+            Err(e) => return Err((e, callback)),
+        };
+        let waits = self.choose_listen_start(&mut filter);
+        shared.dispatcher.subscribe(filter, subscription, callback)?;
+        self.await_listeners_if(waits);
+        Ok(())
+    }
+
+    /// Adapts a listener's start to the node and the calling thread. Returns whether to wait.
+    fn choose_listen_start(&self, filter: &mut Filter) -> bool {
+        let Subject::Topic(ListenOptions { start, .. }) = &mut filter.subject else { return false };
+        let is_on_event_loop =
+            || worker::serves_nodes() || tokio::runtime::Handle::try_current().is_ok();
+        // A node that is still joining does not know its peers, and an exiting one stops serving.
+        if !self.store().is_ok_and(|store| store.is_synced() && !store.is_frozen()) {
+            *start = ListenStart::WaitLater;
+        } else if *start == ListenStart::Wait && is_on_event_loop() {
+            *start = ListenStart::NoWait;
+        }
+        *start == ListenStart::Wait
+    }
+
+    fn await_listeners_if(&self, waits: bool) {
+        if waits {
+            // The engine skips late peers, so the timeout counts only if the node must sync again.
+            // If the node ends instead, the listener's last event reports that.
+            let timeout = self.shared().store.settings().suspicion_stalled;
+            let _ = signals::uncancelled(|| self.wait_for(Goal::Listening, Some(timeout)));
         }
     }
 
