@@ -1381,6 +1381,9 @@ gossip_status gossip_unsubscribe_nowait(gossip_sub sub);
 // Like GOSSIP_READER_TRACKED, and the reader is a loop that returns to the queue after each batch.
 // A leaving node waits up to leave_timeout until it has handled all received messages.
 #define GOSSIP_READER_SERVING 2
+// Like GOSSIP_READER_SERVING, and the reader calls the application's callbacks. A leaving node
+// also lets it finish its current batch, with events of any kind, for as long as a leader job.
+#define GOSSIP_READER_CALLBACKS 3
 
 // Makes a queue for gossip_subscribe_queue. It may outlive its nodes; free it with
 // gossip_queue_free.
@@ -1431,7 +1434,7 @@ gossip_status gossip_queue_take(gossip_queue queue,
 
 // Sets what the reader of a queue promises about messages: one of GOSSIP_READER_....
 //
-// A reader that is about to block in gossip_leave must stop being GOSSIP_READER_SERVING first, or
+// A reader that is about to block in gossip_leave must become GOSSIP_READER_TRACKED first, or
 // the node waits for it in vain. Callbacks need none of this.
 gossip_status gossip_queue_set_reader(gossip_queue queue, int32_t reader);
 

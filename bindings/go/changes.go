@@ -64,6 +64,8 @@ type Subscription struct {
 	reader    changeReader
 	// Whether it delivers messages, which the library tracks until they are handed out.
 	isListener bool
+	// Whether its loop calls a handler, which a leaving node lets finish.
+	runsHandler bool
 	// Whether a goroutine takes. Guards reader, awaited and over.
 	busy atomic.Bool
 	// Done of the last context that Take got before its end, until Take has reported that end.
@@ -203,7 +205,7 @@ func (s *Subscription) Take(ctx context.Context) ([]Change, error) {
 func (s *Subscription) All(ctx context.Context) iter.Seq2[Change, error] {
 	return func(yield func(Change, error) bool) {
 		if s.isListener {
-			defer s.node.loops.enter(s.queue)()
+			defer s.node.loops.enter(s.queue, s.runsHandler)()
 		}
 		err := contextError(ctx)
 		var changes []Change

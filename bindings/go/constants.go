@@ -165,6 +165,10 @@ const readerTracked = C.GOSSIP_READER_TRACKED
 // A leaving node waits up to leave_timeout until it has handled all received messages.
 const readerServing = C.GOSSIP_READER_SERVING
 
+// Like GOSSIP_READER_SERVING, and the reader calls the application's callbacks. A leaving node also
+// lets it finish its current batch, with events of any kind, for as long as a leader job.
+const readerCallbacks = C.GOSSIP_READER_CALLBACKS
+
 // The condition of a gossip_watch_held or gossip_watch_node holds, or never will.
 const kindHeld = C.GOSSIP_EVENT_HELD
 

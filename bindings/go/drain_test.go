@@ -192,3 +192,21 @@ func closeWithUnfinishedWork(t *testing.T, logs bool) {
 	<-stalled
 	must(t, node.Close())
 }
+
+func TestRunningHandlerCanWriteBeyondLeaveTimeout(t *testing.T) {
+	client, worker := pair(t)
+	must(t, worker.WaitSynced(patient(t)))
+	started, result := make(chan bool, 1), make(chan error, 1)
+	must(t, worker.OnRequest(context.Background(), "t", func(cg.Change) (cg.Value, error) {
+		started <- true
+		time.Sleep(1500 * time.Millisecond)
+		_, err := worker.Share("last", cg.Int(1))
+		result <- err
+		return cg.Int(1), err
+	}))
+	until(t, "the client knows the handler", func() bool { return listens(client, worker) })
+	sendTo(t, client, cg.ToAll(), cg.Int(1), 1)
+	<-started
+	must(t, worker.Close())
+	must(t, <-result)
+}

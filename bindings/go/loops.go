@@ -16,6 +16,8 @@ import (
 type loop struct {
 	queue     queueID
 	goroutine string
+	// The reader mode of its queue while it can continue.
+	reader int32
 	// Whether its goroutine is inside Leave or Close.
 	blocked bool
 }
@@ -27,12 +29,15 @@ type loops struct {
 }
 
 // enter registers a loop of the calling goroutine, until the result is called.
-func (l *loops) enter(queue queueID) (exit func()) {
-	entered := &loop{queue: queue, goroutine: goroutineID()}
+func (l *loops) enter(queue queueID, runsHandler bool) (exit func()) {
+	entered := &loop{queue: queue, goroutine: goroutineID(), reader: readerServing}
+	if runsHandler {
+		entered.reader = readerCallbacks
+	}
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
 	l.running = append(l.running, entered)
-	_ = gossip_queue_set_reader(queue, readerServing)
+	_ = gossip_queue_set_reader(queue, entered.reader)
 	return func() {
 		l.mutex.Lock()
 		defer l.mutex.Unlock()
@@ -68,8 +73,8 @@ func (l *loops) setBlocked(goroutine string, blocked bool) {
 func (l *loops) updateReader(queue queueID) {
 	reader := int32(readerTracked)
 	serves := func(each *loop) bool { return each.queue == queue && !each.blocked }
-	if slices.ContainsFunc(l.running, serves) {
-		reader = readerServing
+	if at := slices.IndexFunc(l.running, serves); at >= 0 {
+		reader = l.running[at].reader
 	}
 	// This fails only if the queue was freed, and then nobody waits for it.
 	_ = gossip_queue_set_reader(queue, reader)

@@ -87,6 +87,7 @@ func (n *Node) OnRequest(ctx context.Context, topic string,
 		return err
 	}
 	handler = recoverPanics(handler)
+	requests.runsHandler = true
 	go func() {
 		defer requests.Close()
 		// Does not wait for a running handler.

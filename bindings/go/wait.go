@@ -45,7 +45,8 @@ func (n *Node) WaitAnnounced(ctx context.Context) error {
 //
 // Loops over listeners, the handlers of [Node.OnRequest] and this node's open requests then get
 // leave_timeout to finish, and can use the whole API meanwhile. A warning counts the messages that
-// remain. The node does not wait for work, a loop or a handler on the calling goroutine.
+// remain. A handler that is still running then gets as long as a job. The node does not wait for
+// work, a loop or a handler on the calling goroutine.
 func (n *Node) Leave(ctx context.Context) error {
 	defer n.loops.blockOwn()()
 	defer n.terms.blockOwn()()

@@ -146,10 +146,13 @@ pub const GOSSIP_READER_TRACKED: i32 = 1;
 /// Like GOSSIP_READER_TRACKED, and the reader is a loop that returns to the queue after each batch.
 /// A leaving node waits up to leave_timeout until it has handled all received messages.
 pub const GOSSIP_READER_SERVING: i32 = 2;
+/// Like GOSSIP_READER_SERVING, and the reader calls the application's callbacks. A leaving node
+/// also lets it finish its current batch, with events of any kind, for as long as a leader job.
+pub const GOSSIP_READER_CALLBACKS: i32 = 3;
 
 /// Sets what the reader of a queue promises about messages: one of GOSSIP_READER_....
 ///
-/// A reader that is about to block in gossip_leave must stop being GOSSIP_READER_SERVING first, or
+/// A reader that is about to block in gossip_leave must become GOSSIP_READER_TRACKED first, or
 /// the node waits for it in vain. Callbacks need none of this.
 #[unsafe(no_mangle)]
 pub extern "C" fn gossip_queue_set_reader(queue: gossip_queue, reader: i32) -> gossip_status {
@@ -158,6 +161,7 @@ pub extern "C" fn gossip_queue_set_reader(queue: gossip_queue, reader: i32) -> g
             GOSSIP_READER_PLAIN => ReaderMode::Plain,
             GOSSIP_READER_TRACKED => ReaderMode::Tracked,
             GOSSIP_READER_SERVING => ReaderMode::Serving,
+            GOSSIP_READER_CALLBACKS => ReaderMode::Callbacks,
             _ => return Err(invalid(format!("reader must be a GOSSIP_READER_..., got {reader}"))),
         };
         handle::get::<QueueObject>(queue.id)?.queue.set_reader_mode(mode);

@@ -157,3 +157,56 @@ fn warning_is_seen_once_by_a_program_that_prints_warnings() {
     let Some(errors) = alone(|| drop(leave_with_stuck_loop(print))) else { return };
     assert_eq!(errors.matches(WARNING).count(), 1, "{errors}");
 }
+
+/// Leaves while a callback is running that outlasts the default `leave_timeout`, and then writes.
+fn check_slow_callback<T>(start: impl FnOnce(&Node, Box<dyn Fn() + Send>) -> T) {
+    let peer = patient_node(None);
+    let mut done = peer.listen("done", ListenOptions::new()).unwrap();
+    let node = open(&[("cluster", "drain"), ("seeds", &peer.address().unwrap().to_string())]);
+    node.wait_synced(Some(LONG)).unwrap();
+    let ((started, has_started), (finished, result), own) = (channel(), channel(), node.clone());
+    let callback = move || {
+        let _ = started.send(());
+        thread::sleep(std::time::Duration::from_millis(1500));
+        let _ = finished.send(own.share("last", 1).and_then(|_| own.send(To::All, "done", 1)));
+    };
+    let _running = start(&node, Box::new(callback));
+    has_started.recv().unwrap();
+    node.leave(Some(LONG)).unwrap();
+    assert_eq!(result.recv().unwrap().unwrap(), 1);
+    assert!(peer.get_shared("last").unwrap().is_some());
+    assert!(matches!(done.next_timeout(LONG), Some(Event::Message(it)) if !it.is_gap()));
+}
+
+#[test]
+fn running_message_handler_can_write_until_it_returns() {
+    check_slow_callback(|node, call| {
+        let handler = node.on_message("jobs", ListenOptions::new(), move |_| call());
+        node.send(To::All, "jobs", "job").unwrap();
+        handler
+    });
+}
+
+#[test]
+fn running_change_callback_can_write_until_it_returns() {
+    check_slow_callback(|node, call| {
+        let callback = node.on_change(Filter::entries().key("key"), move |event| {
+            if matches!(event, Event::EntryChanged(_)) {
+                call();
+            }
+        });
+        node.set("key", 1).unwrap();
+        callback
+    });
+}
+
+#[test]
+fn stream_of_changes_does_not_prolong_the_shutdown() {
+    let node = patient_node(None);
+    let (own, (started, has_started)) = (node.clone(), channel());
+    let endless = move |_| _ = (started.send(()), own.set("key", 1));
+    let _callback = node.on_change(Filter::entries(), endless).unwrap();
+    node.set("key", 1).unwrap();
+    has_started.recv().unwrap();
+    node.leave(Some(LONG)).unwrap();
+}

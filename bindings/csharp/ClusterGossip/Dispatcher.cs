@@ -41,7 +41,7 @@ namespace ClusterGossip
             new ConcurrentDictionary<ulong, HandlerSubscription>(1, 1);
         private readonly object? group;
         private volatile int count;
-        // Made for the first listener.
+        // Made for the first subscription.
         private ServingLoop? serving;
         private volatile HandlerSubscription? calling;
 
@@ -59,8 +59,8 @@ namespace ClusterGossip
         /// <summary>Whether the current thread runs a handler of any node.</summary>
         internal static bool InHandler => Current != null;
 
-        /// <summary>Waits for the running handlers of a closed node.</summary>
-        internal static void AwaitHandlers(Node node)
+        /// <summary>Waits for the running handlers of a node that starts no more.</summary>
+        internal static void AwaitHandlers(Node node, Func<bool>? givesUp = null)
         {
             foreach (KeyValuePair<object, Dispatcher> each in ByGroup)
             {
@@ -68,7 +68,7 @@ namespace ClusterGossip
                 HandlerSubscription? subscription = each.Value.calling;
                 if (subscription?.Node == node)
                 {
-                    subscription.AwaitHandler();
+                    subscription.AwaitHandler(givesUp);
                 }
             }
         }
@@ -82,10 +82,7 @@ namespace ClusterGossip
             try
             {
                 node.Remember(subscription);
-                if (filter.Listen != null)
-                {
-                    subscription.Dispatcher.Serve();
-                }
+                subscription.Dispatcher.Serve();
                 id = filter.Subscribe(node, subscription.Dispatcher.Queue.Id, subscription.Tag);
             }
             catch

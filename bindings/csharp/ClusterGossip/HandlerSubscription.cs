@@ -76,7 +76,8 @@ namespace ClusterGossip
         }
 
         /// <summary>Waits until the handler does not run.</summary>
-        internal void AwaitHandler() => ProcessEnd.AwaitHandler(running);
+        internal void AwaitHandler(Func<bool>? givesUp = null) =>
+            ProcessEnd.AwaitHandler(running, givesUp);
 
         /// <summary>Calls the handler, if it was not ended.</summary>
         internal void Call(Change next)
@@ -99,6 +100,11 @@ namespace ClusterGossip
         private void CallHandler()
         {
             Action<Change>? current = handler;
+            bool isLine = change?.Kind == ChangeKind.Warning || change?.Kind == ChangeKind.Log;
+            if (Node.IsQuiet && !isLine)
+            {
+                return;
+            }
             // Begun last, because a request that has begun can no longer be refused.
             if (current == null || change == null || !Dispatcher.Begin(change))
             {

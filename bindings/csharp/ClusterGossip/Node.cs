@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Diagnostics;
 using System.Linq;
 using System.Text;
 using System.Threading;
@@ -33,6 +34,7 @@ namespace ClusterGossip
         private int closing;
         private int closer;
         private volatile bool isGivenUp;
+        private volatile bool isQuiet;
 
         /// <summary>
         /// Opens a node: binds its sockets and starts to join the cluster. Does not wait for other
@@ -164,6 +166,9 @@ namespace ClusterGossip
         public bool IsSynced => Native.gossip_wait_synced(handle.Id, 0) == (int)GossipStatus.Ok;
 
         internal ulong NativeId => handle.Id;
+
+        /// <summary>The node is about to close, so handlers get only its last log lines.</summary>
+        internal bool IsQuiet => isQuiet;
 
         /// <summary>Whether the node is closed or closing.</summary>
         public bool IsDisposed => Volatile.Read(ref closing) != 0;
@@ -351,7 +356,7 @@ namespace ClusterGossip
             if (Interlocked.Exchange(ref closing, 1) == 0)
             {
                 Volatile.Write(ref closer, Environment.CurrentManagedThreadId);
-                Close(leave);
+                Close(leave, inHandler);
             }
             else if (!isGivenUp && Volatile.Read(ref closer) != Environment.CurrentManagedThreadId)
             {
@@ -363,7 +368,7 @@ namespace ClusterGossip
             }
         }
 
-        private void Close(bool leave)
+        private void Close(bool leave, bool inHandler)
         {
             try
             {
@@ -374,6 +379,15 @@ namespace ClusterGossip
                     // or the exit hook has closed it first. Close it in all cases.
                     Withdraw();
                     Native.gossip_leave(handle.Id, Timeout.Infinite);
+                }
+                if (leave && !inHandler)
+                {
+                    // A handler of the departure's own events can still read the node. The wait is
+                    // bounded, because a handler may be waiting for the close.
+                    isQuiet = true;
+                    Stopwatch waited = Stopwatch.StartNew();
+                    Dispatcher.AwaitHandlers(this,
+                        () => waited.ElapsedMilliseconds >= Constants.LastHandlerMs);
                 }
             }
             finally

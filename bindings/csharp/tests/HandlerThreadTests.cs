@@ -37,6 +37,24 @@ namespace ClusterGossip.Tests
             Check.Equal(3UL, slow.Last().Conflated);
         }
 
+        public void RunningChangeHandlerCanUseTheNodeDuringDispose()
+        {
+            Node node = Open();
+            using ManualResetEvent started = new ManualResetEvent(false);
+            int members = 0;
+            node.Subscribe(new ChangeFilter { Key = "key" }, change =>
+            {
+                started.Set();
+                Thread.Sleep(300);
+                node.Share("last", 1);
+                members = node.Members().Count;
+            });
+            node.Set("key", 1);
+            Wait(started, "the handler runs");
+            node.Dispose();
+            Check.Equal(1, members);
+        }
+
         public void ThreadsAreLimitedAndEndWithTheirSubscriptions()
         {
             Node node = Open();

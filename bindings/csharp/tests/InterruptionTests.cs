@@ -54,7 +54,8 @@ namespace ClusterGossip.Tests
 
         public void InterruptedDisposeLetsLaterOnesEnd()
         {
-            Node node = Open();
+            // The departure waits for the handler first, and that wait cannot be interrupted.
+            Node node = Open(new NodeSettings { ["leave_timeout"] = "100ms" });
             ManualResetEvent entered = new ManualResetEvent(false),
                 goOn = new ManualResetEvent(false);
             node.Changed += (sender, change) =>

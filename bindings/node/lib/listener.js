@@ -67,6 +67,12 @@ class Listener extends changes_1.Changes {
         }
         return this;
     };
+    on(...parameters) {
+        super.on(...parameters);
+        if (loops.has(this.queue))
+            setReader(this.queue, constants_1.READER_CALLBACKS);
+        return this;
+    }
     close() {
         loops.delete(this.queue);
         super.close();

@@ -4,7 +4,7 @@ import { awaitingCallers, callersOf } from "./callers";
 import { type Abortable, Changes } from "./changes";
 import { attempt, tolerate } from "./errors";
 import * as c from "./generated/calls";
-import { READER_SERVING, READER_TRACKED } from "./generated/constants";
+import { READER_CALLBACKS, READER_SERVING, READER_TRACKED } from "./generated/constants";
 import type { Change } from "./generated/records";
 
 /** By queue, the node of each running loop, and the function that contains the loop. */
@@ -35,6 +35,12 @@ export class Listener extends Changes {
     }
     return this;
   };
+
+  override on(...parameters: Parameters<Changes["on"]>): this {
+    super.on(...parameters);
+    if (loops.has(this.queue)) setReader(this.queue, READER_CALLBACKS);
+    return this;
+  }
 
   override close(): void {
     loops.delete(this.queue);

@@ -128,3 +128,20 @@ test("unfinished work is reported once", PATIENCE, async () => {
   assert.equal(stderr.match(/ 100 received messages .* within leave_timeout/g)?.length, 1, stderr);
   assert.equal(stderr.match(/did not stop within leave_timeout/g)?.length, 1, stderr);
 });
+
+test("a running handler can write beyond leaveTimeout", PATIENCE, async (t) => {
+  const [client, worker] = (await start(t, 2)).nodes;
+  let markStarted;
+  const started = new Promise((resolve) => (markStarted = resolve));
+  worker.onRequest("jobs", async () => {
+    markStarted();
+    await sleep(1500);
+    worker.share("last", 1);
+    return "done";
+  });
+  await awaitListeners(client, "jobs", 1);
+  const reply = client.request("jobs", 1, { timeout: 30_000 });
+  await started;
+  await worker.close();
+  assert.equal((await reply).value, "done");
+});

@@ -5,11 +5,12 @@ from __future__ import annotations
 import asyncio
 import queue
 import threading
+import time
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 
 import pytest
-from cluster_gossip import errors
+from cluster_gossip import Kind, errors
 from conftest import PATIENCE, ending, program, until
 
 BACKLOG = 100
@@ -363,3 +364,27 @@ def test_unfinished_work_is_reported_once(logs):
     assert status == 0, errors
     assert errors.count("100 received messages and requests were not handled") == 1, errors
     assert errors.count("did not stop within leave_timeout") == 1, errors
+
+
+@pytest.mark.parametrize("kind", ["message", "change"])
+def test_running_callback_can_use_the_node_beyond_leave_timeout(pair, kind):
+    node, peer = pair
+    started, members = threading.Event(), []
+
+    def slow(_):
+        started.set()
+        time.sleep(1.5)
+        node.share("last", 1)
+        members.extend(node.members())
+
+    if kind == "message":
+        node.on_message("jobs", slow)
+    else:
+        node.on_change(slow, key="key", kinds=Kind.ENTRIES)
+    node.wait_synced(PATIENCE)
+    node.send("jobs", 1)
+    node.set("key", 1)
+    assert started.wait(PATIENCE)
+    node.close()
+    assert len(members) == 2
+    assert peer.shared_value("last", 0) == 1

@@ -8,11 +8,13 @@ use crate::engine::lifecycle::handoff;
 use crate::engine::messaging::Messaging;
 use crate::time::Time;
 
-/// The deadlines of a shutdown. Both count from the call of `leave`.
+/// The deadlines of a shutdown. All count from the call of `leave`.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Drain {
     /// The end of the withdrawal and the drain together.
     until: Time,
+    /// The end of the wait for the callbacks that are running at the end of the drain.
+    callbacks_until: Time,
     /// The end of the message flush that follows.
     messages_until: Time,
     /// The application's own timeout has ended the drain.
@@ -22,14 +24,19 @@ pub(crate) struct Drain {
 impl Drain {
     pub(super) fn start(cx: &Context) -> Drain {
         cx.store.begin_leaving();
-        let messages_until = cx.now + cx.store.flush_time_max();
-        Drain { until: cx.now + cx.settings.leave_timeout, messages_until, is_cut_short: false }
+        Drain {
+            until: cx.now + cx.settings.leave_timeout,
+            callbacks_until: cx.now + cx.settings.job_stop_time(),
+            messages_until: cx.now + cx.store.flush_time_max(),
+            is_cut_short: false,
+        }
     }
 
     /// Ends the withdrawal and the drain at `now`.
     pub(super) fn cut_short(&mut self, now: Time) {
         self.is_cut_short |= now < self.until;
         self.until = self.until.min(now);
+        self.callbacks_until = self.callbacks_until.min(now);
     }
 
     pub(super) fn due(self) -> Time {
@@ -38,6 +45,35 @@ impl Drain {
 
     pub(super) fn has_timed_out(self, now: Time) -> bool {
         self.until <= now
+    }
+
+    pub(super) fn callbacks_due(self) -> Time {
+        self.callbacks_until
+    }
+
+    /// Whether the departure must wait for a running callback, which may still write and send.
+    pub(super) fn waits_for_callbacks(self, cx: &Context) -> bool {
+        cx.store.has_awaited_callbacks()
+            && cx.now < self.callbacks_until
+            && !cx.store.messages.reception.is_closed()
+    }
+
+    /// Whether the callbacks have returned, and their replies have arrived. A departure that
+    /// overtakes a reply would fail its request.
+    pub(super) fn have_callbacks_finished(&mut self, cx: &Context, messaging: &Messaging) -> bool {
+        if self.waits_for_callbacks(cx) {
+            return false;
+        }
+        self.callbacks_until = self.callbacks_until.min(cx.now + cx.settings.leave_timeout);
+        messaging.is_settled(cx) || self.callbacks_until <= cx.now
+    }
+
+    /// Gives the last messages of slow callbacks time to arrive.
+    pub(super) fn after_callbacks(self, cx: &Context) -> Drain {
+        Drain {
+            messages_until: self.messages_until.max(cx.now + cx.settings.leave_timeout),
+            ..self
+        }
     }
 
     pub(super) fn messages_until(self) -> Time {

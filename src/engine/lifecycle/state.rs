@@ -26,6 +26,8 @@ pub(crate) enum Lifecycle {
     /// The node finishes what it has accepted. New messages can be sent only while a handler is
     /// busy, so that an endless sender cannot prolong the drain.
     Draining(Drain),
+    /// The node lets the callbacks return that were running at the end of the drain.
+    Finishing(Drain),
     /// The node has left the member list, and waits for acknowledgements. The flush has already
     /// started, so that a process that exits loses no time.
     Announcing { departure: Box<Departure>, flush: Flush },
@@ -43,6 +45,7 @@ impl Lifecycle {
             Lifecycle::Running => "running",
             Lifecycle::Withdrawing { .. } => "withdrawing",
             Lifecycle::Draining(_) => "draining",
+            Lifecycle::Finishing(_) => "finishing",
             Lifecycle::Announcing { .. } => "announcing",
             Lifecycle::Flushing { .. } => "flushing",
             Lifecycle::Left => "left",
@@ -59,6 +62,7 @@ impl Lifecycle {
             Lifecycle::Running | Lifecycle::Left => Time::NEVER,
             Lifecycle::Withdrawing { withdrawal, drain } => withdrawal.due().min(drain.due()),
             Lifecycle::Draining(drain) => drain.due(),
+            Lifecycle::Finishing(drain) => drain.callbacks_due(),
             Lifecycle::Announcing { departure, flush } => departure.due().min(flush.due()),
             Lifecycle::Flushing { flush, .. } => flush.due(),
         }
@@ -66,7 +70,10 @@ impl Lifecycle {
 
     /// Stops waiting for the application's work.
     pub(crate) fn cut_drain_short(&mut self, now: Time) {
-        if let Lifecycle::Withdrawing { drain, .. } | Lifecycle::Draining(drain) = self {
+        if let Lifecycle::Withdrawing { drain, .. }
+        | Lifecycle::Draining(drain)
+        | Lifecycle::Finishing(drain) = self
+        {
             drain.cut_short(now);
         }
     }
@@ -75,7 +82,9 @@ impl Lifecycle {
     pub(crate) fn sending(&self) -> Sending {
         match self {
             Lifecycle::Running => Sending::Normal,
-            Lifecycle::Withdrawing { .. } | Lifecycle::Draining(_) => Sending::Urgent,
+            Lifecycle::Withdrawing { .. } | Lifecycle::Draining(_) | Lifecycle::Finishing(_) => {
+                Sending::Urgent
+            }
             Lifecycle::Announcing { flush, .. } | Lifecycle::Flushing { flush, .. } => {
                 flush.sending()
             }
@@ -91,6 +100,7 @@ impl Lifecycle {
                 "the other members have yet to confirm that it takes no new work".to_owned()
             }
             Lifecycle::Draining(_) => Drain::describe(cx, messaging),
+            Lifecycle::Finishing(_) => "one of its callbacks has not returned".to_owned(),
             Lifecycle::Announcing { departure, .. } => departure.describe(cx),
             Lifecycle::Flushing { flush, .. } => flush.describe(cx, messaging),
             Lifecycle::Left => "it has just left".to_owned(),

@@ -29,6 +29,8 @@ pub(crate) enum Trigger {
     Drained,
     /// `leave_timeout` has passed since the start of the withdrawal.
     DrainTimedOut,
+    /// The running callbacks have returned, or their time has passed.
+    Finished,
     /// Enough members have acknowledged the departure, or the time for that has passed.
     Announced(Verdict),
     /// The last entries and messages are safe, or were given up.
@@ -44,6 +46,7 @@ impl Trigger {
             Trigger::Withdrawn => "no member sends it new work",
             Trigger::Drained => "all accepted work is finished",
             Trigger::DrainTimedOut => "leave_timeout has passed",
+            Trigger::Finished => "no callback is awaited",
             Trigger::Announced(verdict) => &verdict.reason,
             Trigger::Flushed => "the flush has ended",
         }
@@ -55,9 +58,10 @@ impl Trigger {
 impl Engine {
     /// Moves to the next state, and does what entering it requires.
     pub(in crate::engine) fn transition(&mut self, trigger: Trigger) {
-        use Lifecycle::{Announcing, Draining, Flushing, Running, Withdrawing};
+        use Lifecycle::{Announcing, Draining, Finishing, Flushing, Running, Withdrawing};
         use Trigger::{
-            Announced, Close, DrainTimedOut, Drained, Flushed, Leave, StopObserving, Withdrawn,
+            Announced, Close, DrainTimedOut, Drained, Finished, Flushed, Leave, StopObserving,
+            Withdrawn,
         };
 
         let state = std::mem::take(&mut self.lifecycle);
@@ -69,12 +73,13 @@ impl Engine {
             (Withdrawing { drain, .. }, Withdrawn | DrainTimedOut) => self.start_draining(drain),
             (Draining(drain), Drained) => {
                 Drain::finish(&self.cx);
-                self.start_announcing(drain)
+                self.end_drain(drain)
             }
             (Draining(drain), DrainTimedOut) => {
                 drain.give_up(&self.cx);
-                self.start_announcing(drain)
+                self.end_drain(drain)
             }
+            (Finishing(drain), Finished) => self.start_announcing(drain.after_callbacks(&self.cx)),
             (Announcing { flush, .. }, Announced(verdict)) => {
                 debug_assert!(!self.cx.is_staying(), "a verdict follows the announcement");
                 Flushing { flush, verdict: Some(verdict) }
@@ -130,6 +135,9 @@ impl Engine {
                 let is_drained = Drain::is_finished(cx, messaging) && has_retired;
                 is_drained.then_some(Trigger::Drained).or(timeout)
             }
+            Lifecycle::Finishing(drain) => {
+                drain.have_callbacks_finished(cx, messaging).then_some(Trigger::Finished)
+            }
             Lifecycle::Announcing { departure, flush } => {
                 let verdict = departure.advance(cx);
                 if verdict.is_none() {
@@ -180,6 +188,14 @@ impl Engine {
         debug_assert!(self.cx.store.is_leaving(), "a drain follows the withdrawal");
         self.cx.store.limit_sends_to_handlers();
         Lifecycle::Draining(drain)
+    }
+
+    fn end_drain(&mut self, drain: Drain) -> Lifecycle {
+        self.cx.store.await_running_callbacks();
+        if drain.waits_for_callbacks(&self.cx) {
+            return Lifecycle::Finishing(drain);
+        }
+        self.start_announcing(drain)
     }
 
     #[inline(never)]

@@ -3,6 +3,7 @@
 //! May use the store's entries and members. The store offers changes; the runtime and the C ABI
 //! subscribe and take events. Locks: the subscription table's, then a queue's. No timer.
 
+mod callbacks;
 mod filter;
 pub mod hub;
 pub mod lines;

@@ -45,7 +45,8 @@ impl Store {
     /// Fails if this node can neither send nor listen.
     pub(super) fn check_messaging(&self, now: Time) -> Result<()> {
         self.check_writable()?;
-        if self.messages.is_limited_to_handlers.load(SeqCst) && !self.has_busy_handlers(now) {
+        let is_busy = || self.has_busy_handlers(now) || self.hub.has_running_callback();
+        if self.messages.is_limited_to_handlers.load(SeqCst) && !is_busy() {
             return self.check_not_leaving();
         }
         Ok(())
@@ -58,6 +59,17 @@ impl Store {
     /// Whether a received request is unanswered, or a handler has messages to work on.
     pub(crate) fn has_busy_handlers(&self, now: Time) -> bool {
         self.messages.requests.has_incoming(now) || self.hub.has_busy_listener()
+    }
+
+    /// Notes the callbacks that are running now. Later callbacks do not count, so that a stream of
+    /// events cannot prolong the shutdown.
+    pub(crate) fn await_running_callbacks(&self) {
+        self.hub.await_running_callbacks(&self.messages.mailboxes);
+    }
+
+    /// Whether one of those callbacks is still running.
+    pub(crate) fn has_awaited_callbacks(&self) -> bool {
+        self.messages.mailboxes.running_batches.load(SeqCst) > 0
     }
 
     /// Whether the application has yet to read the outcome of a request that it has sent.

@@ -16,6 +16,12 @@ namespace ClusterGossip.Interop
         internal const int ExitMs = 200;
 
         /// <summary>
+        /// Maximum time in milliseconds for which a node that has left stays readable for a running
+        /// handler: the default of leave_timeout.
+        /// </summary>
+        internal const int LastHandlerMs = 1000;
+
+        /// <summary>
         /// Time in milliseconds within which the runtime stops the other threads at exit. Long,
         /// because other exit handlers come first.
         /// </summary>

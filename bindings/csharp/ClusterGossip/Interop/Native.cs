@@ -210,6 +210,13 @@ namespace ClusterGossip.Interop
         internal const int ReaderServing = 2;
 
         /// <summary>
+        /// Like GOSSIP_READER_SERVING, and the reader calls the application's callbacks. A leaving
+        /// node also lets it finish its current batch, with events of any kind, for as long as a
+        /// leader job.
+        /// </summary>
+        internal const int ReaderCallbacks = 3;
+
+        /// <summary>
         /// The condition of a gossip_watch_held or gossip_watch_node holds, or never will.
         /// </summary>
         internal const uint EventHeld = 0x1000000;

@@ -23,7 +23,7 @@ namespace ClusterGossip.Interop
         }
 
         /// <summary>Waits for the handler that holds a lock.</summary>
-        internal static void AwaitHandler(object running)
+        internal static void AwaitHandler(object running, Func<bool>? givesUp = null)
         {
             AwaitHandler(milliseconds =>
             {
@@ -32,7 +32,7 @@ namespace ClusterGossip.Interop
                 {
                     Monitor.Exit(running);
                 }
-                return hasEnded;
+                return hasEnded || givesUp?.Invoke() == true;
             });
         }
 

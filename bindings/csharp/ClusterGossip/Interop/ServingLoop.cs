@@ -22,15 +22,17 @@ namespace ClusterGossip.Interop
         // Guards pauses and isOver, so that the library gets the modes in their order.
         private readonly object state = new object();
         private readonly ulong queue;
+        private readonly int mode;
         private int pauses;
         private volatile bool isOver;
 
         // The thread that the loop occupies, or the context on which it continues.
         private volatile object? runner;
 
-        internal ServingLoop(QueueHandle queue, Thread? thread = null)
+        internal ServingLoop(QueueHandle queue, Thread? dispatcher = null)
         {
-            runner = thread;
+            runner = dispatcher;
+            mode = dispatcher == null ? Constants.ReaderServing : Constants.ReaderCallbacks;
             this.queue = queue.Id;
             Running[this] = true;
             Update();
@@ -111,7 +113,7 @@ namespace ClusterGossip.Interop
 
         // Ignores the status: nobody waits for a queue that was freed.
         private void Update() => Native.gossip_queue_set_reader(queue,
-            isOver || pauses > 0 ? Constants.ReaderTracked : Constants.ReaderServing);
+            isOver || pauses > 0 ? Constants.ReaderTracked : mode);
 
         private sealed class Pause : IDisposable
         {

@@ -44,6 +44,7 @@ export declare const SUB_SHARED = 16;
 export declare const READER_PLAIN = 0;
 export declare const READER_TRACKED = 1;
 export declare const READER_SERVING = 2;
+export declare const READER_CALLBACKS = 3;
 export declare const EVENT_HELD = 16777216;
 export declare const EVENT_ASKED = 33554432;
 export declare const EVENT_LEADER = 134217728;

@@ -46,6 +46,7 @@ export const SUB_SHARED = 0x10;
 export const READER_PLAIN = 0;
 export const READER_TRACKED = 1;
 export const READER_SERVING = 2;
+export const READER_CALLBACKS = 3;
 export const EVENT_HELD = 0x1000000;
 export const EVENT_ASKED = 0x2000000;
 export const EVENT_LEADER = 0x8000000;

@@ -185,6 +185,9 @@ READER_TRACKED = 1
 #: Like GOSSIP_READER_TRACKED, and the reader is a loop that returns to the queue after each batch.
 #: A leaving node waits up to leave_timeout until it has handled all received messages.
 READER_SERVING = 2
+#: Like GOSSIP_READER_SERVING, and the reader calls the application's callbacks. A leaving node also
+#: lets it finish its current batch, with events of any kind, for as long as a leader job.
+READER_CALLBACKS = 3
 #: The condition of a gossip_watch_held or gossip_watch_node holds, or never will.
 EVENT_HELD = 0x1000000
 #: Your program must compute parts of entries for a watch: see gossip_watch_asked.

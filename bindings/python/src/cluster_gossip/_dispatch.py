@@ -29,7 +29,8 @@ logger = logging.getLogger("cluster_gossip")
 #: Pause in seconds after each failure to read the queue, so that lasting ones do not keep a
 #: processor busy.
 _PAUSE = 0.1
-#: Longest time in seconds that the exit waits for a callback, which may never return.
+#: Longest time in seconds that an exit or a node that has left waits for a callback, which may
+#: never return.
 _EXIT_WAIT = 1.0
 _MESSAGE = Kind.MESSAGE
 
@@ -75,6 +76,8 @@ class Subscription(Unique):
         self._dispatcher = dispatcher
         self._callback: Optional[Callback] = callback
         self._context = copy_context()
+        # The node is about to close, so only its last warnings and log lines are passed on.
+        self._is_quiet = False
         # Held while the callback runs. Reentrant, because the callback may call unsubscribe.
         self._running = threading.RLock()
         self._native_id = c_uint64()
@@ -121,7 +124,7 @@ class Subscription(Unique):
         """Calls the callback, if the subscription has not ended."""
         with self._running:
             callback = self._callback
-            if callback is None:
+            if callback is None or (self._is_quiet and change.kind not in (Kind.WARNING, Kind.LOG)):
                 return
             # Only now, because a request that has begun can no longer be refused.
             if change.kind is _MESSAGE:
@@ -147,7 +150,7 @@ class Dispatcher:
         # Before the queue, because the exit runs the latest finalizer first.
         weakref.finalize(self, Dispatcher._join, weakref.ref(self))
         self.queue = Queue()
-        self.reader = Reader(self.queue, is_serving=True)
+        self.reader = Reader(self.queue, runs_callbacks=True)
         # Marks the thread. Its identity would not do, because a later patch of gevent changes it.
         self._local = threading.local()
         self._subscriptions: Dict[int, Subscription] = {}
@@ -197,6 +200,15 @@ class Dispatcher:
         for subscription in self._subscriptions.copy().values():
             if subscription._node == node:
                 subscription._end(wait=True)
+
+    def quiesce_node(self, node: int) -> None:
+        """Starts no more callbacks of a node that has left, and lets a running one finish."""
+        own = [each for each in self._subscriptions.copy().values() if each._node == node]
+        for subscription in own:
+            subscription._is_quiet = True
+        for subscription in own if self.can_be_awaited() else ():
+            if subscription._running.acquire(timeout=_EXIT_WAIT):
+                subscription._running.release()
 
     def can_be_awaited(self) -> bool:
         """True if the thread exists in this process, and can go on while the caller waits."""
@@ -279,6 +291,13 @@ def dispatcher(name: str = CALLBACKS) -> Dispatcher:
             # Another thread, or a signal handler, has started one meanwhile.
             created.queue.free()
     return found
+
+
+def quiesce_callbacks(node: int) -> None:
+    """Lets the last callback of a node that has left finish, while it can still read the node."""
+    current = _started.get(CALLBACKS)
+    if current is not None:
+        current.quiesce_node(node)
 
 
 def end_callbacks(node: int) -> None:

@@ -13,7 +13,7 @@ from contextvars import ContextVar
 from typing import Callable, Iterator
 
 from . import _green
-from ._constants import READER_SERVING, READER_TRACKED
+from ._constants import READER_CALLBACKS, READER_SERVING, READER_TRACKED
 from ._native import Queue
 
 
@@ -62,8 +62,9 @@ class Reader:
     It takes no lock, because a signal handler may interrupt the holder and close the node.
     """
 
-    def __init__(self, queue: Queue, is_serving: bool = False) -> None:
-        self._queue, self._is_serving = queue, is_serving
+    def __init__(self, queue: Queue, runs_callbacks: bool = False) -> None:
+        self._queue, self._is_serving = queue, runs_callbacks
+        self._serving_mode = READER_CALLBACKS if runs_callbacks else READER_SERVING
         self.loop: Loop | None = None
         #: One element for each call of ``leave`` that the reader is waiting for.
         self._pauses: set[object] = set()
@@ -95,7 +96,7 @@ class Reader:
         return resume
 
     def _update(self) -> None:
-        mode = READER_SERVING if self._is_serving and not self._pauses else READER_TRACKED
+        mode = self._serving_mode if self._is_serving and not self._pauses else READER_TRACKED
         # The status is irrelevant: nobody waits for a queue that was freed.
         self._queue.library.gossip_queue_set_reader(self._queue.id, mode)
 

@@ -19,7 +19,7 @@ from typing import Any as AnyType
 
 from . import _calls, _constants, _exit, _green, _loader, _loops, _requests, _work, errors
 from ._constants import NodeState
-from ._dispatch import callback_reader, dispatcher_thread, end_callbacks
+from ._dispatch import callback_reader, dispatcher_thread, end_callbacks, quiesce_callbacks
 from ._marshal import c_text
 from ._members import Members
 from ._messages import Messaging
@@ -319,8 +319,9 @@ class Node(Members, Messaging, Services, Schedules):
         Endpoints are withdrawn first. Then jobs and :meth:`leading` blocks are told to stop, and
         get 25 s to return, or ``leave_timeout`` if that is set. Callbacks, loops over listeners
         and this node's open requests then get ``leave_timeout`` to finish, and can use the whole
-        API meanwhile. A warning counts the messages that remain. The node does not wait for a job,
-        callback or loop that this call blocks.
+        API meanwhile. A warning counts the messages that remain. A callback that is still running
+        then gets as long as a job. The node does not wait for a job, callback or loop that this
+        call blocks.
         """
         with self._pausing_blocked(is_blocking=True):
             return self._leave(timeout)
@@ -394,6 +395,7 @@ class Node(Members, Messaging, Services, Schedules):
                 # The node is closed even if it has failed.
                 with contextlib.suppress(errors.GossipError):
                     Node.leave(self)
+                    quiesce_callbacks(self._id)
         finally:
             self._library.gossip_close(self._id)
         end_callbacks(self._id)

@@ -27,8 +27,9 @@ impl Node {
     ///
     /// Callbacks, loops over [listeners](Node::listen) and this node's open requests then get up to
     /// `leave_timeout` to finish, and can use the whole API meanwhile. A warning counts the
-    /// messages that remain. The node does not wait for a loop whose latest reader is the calling
-    /// thread or task. To handle that backlog, call [`Node::leave_nowait`] and keep reading.
+    /// messages that remain. A callback that is still running then gets as long as a job. The node
+    /// does not wait for a loop whose latest reader is the calling thread or task. To handle that
+    /// backlog, call [`Node::leave_nowait`] and keep reading.
     ///
     /// # Errors
     /// `Timeout`: this node has left, but too few members have acknowledged the departure in time,

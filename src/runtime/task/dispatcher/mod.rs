@@ -212,7 +212,7 @@ impl Dispatcher {
             ending: AtomicBool::new(false),
             end: Mutex::default(),
         };
-        inner.queue.set_reader_mode(ReaderMode::Serving);
+        inner.queue.set_reader_mode(ReaderMode::Callbacks);
         Dispatcher { inner: Arc::new(inner), thread: Mutex::default() }
     }
 

@@ -1,6 +1,9 @@
 //! The calls with which a queue's reader reports its progress, and a leaving node asks for it.
 
+use std::sync::Arc;
+
 use crate::store::events::queue::Queue;
+use crate::store::events::queue::mailbox::Mailboxes;
 use crate::store::events::queue::reader::ReaderMode;
 use crate::store::events::queue::state::State;
 use crate::store::events::queue::subscription::Ticket;
@@ -10,7 +13,9 @@ impl Queue {
     /// Sets what the reader promises from now on.
     pub fn set_reader_mode(&self, mode: ReaderMode) {
         let mut state = self.state.lock();
-        if state.reader.set_mode(mode) == ReaderMode::Serving && mode != ReaderMode::Serving {
+        let was_serving = state.reader.is_serving();
+        state.reader.set_mode(mode);
+        if was_serving && !state.reader.is_serving() {
             let listeners = state.subs.iter().flatten();
             let nodes = listeners.filter_map(|pending| pending.subscriber.mailboxes.as_ref());
             nodes.for_each(|node| node.on_work_finished());
@@ -35,6 +40,19 @@ impl Queue {
         let state = self.state.lock();
         let has_unread = state.pending(listener).is_some_and(|it| it.unread_bytes() > 0);
         state.reader.is_serving() && (has_unread || state.reader.is_busy_with(listener))
+    }
+
+    /// Whether the reader's current batch calls the callback of a subscription.
+    pub(in crate::store::events) fn is_calling(&self, subscription: Ticket) -> bool {
+        self.state.lock().reader.is_calling(subscription)
+    }
+
+    /// Makes `node` wait for the reader's current batch if that calls the subscription's callback.
+    pub(in crate::store::events) fn await_call(&self, subscription: Ticket, node: &Arc<Mailboxes>) {
+        let reader = &mut self.state.lock().reader;
+        if reader.is_calling(subscription) {
+            reader.await_batch(node);
+        }
     }
 
     /// Whether the reader has taken all events of a subscription, and finished its warnings.

@@ -22,6 +22,8 @@ pub(in crate::store) struct Mailboxes {
     pub is_leaving: AtomicBool,
     /// Number of [`OpenRequest`] values.
     pub open_requests: AtomicUsize,
+    /// Number of [`RunningBatch`] values.
+    pub running_batches: AtomicUsize,
     has_leftovers: AtomicBool,
     /// No other lock is taken under this one.
     leftovers: Mutex<Leftovers>,
@@ -44,7 +46,15 @@ pub(in crate::store) struct Leftovers {
 impl Mailboxes {
     pub(in crate::store) fn new(wake_engine: Box<dyn Fn() + Send + Sync>) -> Mailboxes {
         let (unread, is_leaving, open_requests, has_leftovers, leftovers) = Default::default();
-        Mailboxes { unread, is_leaving, open_requests, has_leftovers, leftovers, wake_engine }
+        Mailboxes {
+            unread,
+            is_leaving,
+            open_requests,
+            running_batches: AtomicUsize::new(0),
+            has_leftovers,
+            leftovers,
+            wake_engine,
+        }
     }
 
     /// Lets a leaving node check whether its drain is finished.
@@ -88,6 +98,23 @@ impl Drop for OpenRequest {
 impl fmt::Debug for OpenRequest {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("OpenRequest")
+    }
+}
+
+/// Guard: a batch of callbacks that this node lets finish before it announces its departure.
+pub(super) struct RunningBatch(Arc<Mailboxes>);
+
+impl RunningBatch {
+    pub(super) fn new(mailboxes: &Arc<Mailboxes>) -> RunningBatch {
+        mailboxes.running_batches.fetch_add(1, Ordering::SeqCst);
+        RunningBatch(mailboxes.clone())
+    }
+}
+
+impl Drop for RunningBatch {
+    fn drop(&mut self) {
+        self.0.running_batches.fetch_sub(1, Ordering::SeqCst);
+        self.0.on_work_finished();
     }
 }
 

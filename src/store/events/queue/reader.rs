@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use crate::model::event::kind;
 use crate::store::events::Event;
-use crate::store::events::queue::mailbox::Mailboxes;
+use crate::store::events::queue::mailbox::{Mailboxes, RunningBatch};
 use crate::store::events::queue::subscription::{Pending, Ticket};
 use crate::time::Time;
 
@@ -24,6 +24,9 @@ pub enum ReaderMode {
     /// Like `Tracked`, and it is a loop that returns to the queue after each batch. A leaving node
     /// waits for it.
     Serving,
+    /// Like `Serving`, and it calls the application's callbacks. A leaving node also lets it finish
+    /// its current batch, with events of any kind.
+    Callbacks,
 }
 
 /// One request, or consecutive messages of one listener.
@@ -47,15 +50,21 @@ pub(super) struct Reader {
     is_handling_request: bool,
     /// The batch contains a warning or a log line.
     has_lines: bool,
+    /// The subscriptions whose callbacks the batch calls, other than for warnings and log lines.
+    called: Vec<Ticket>,
+    /// One for each leaving node that waits for the end of the batch.
+    awaited: Vec<RunningBatch>,
 }
 
 impl Reader {
-    /// Returns the former mode.
-    pub(super) fn set_mode(&mut self, mode: ReaderMode) -> ReaderMode {
+    pub(super) fn set_mode(&mut self, mode: ReaderMode) {
         if mode == ReaderMode::Plain {
             self.finish_batch();
         }
-        std::mem::replace(&mut self.mode, mode)
+        if mode != ReaderMode::Callbacks {
+            self.awaited.clear();
+        }
+        self.mode = mode;
     }
 
     pub(super) fn is_tracked(&self) -> bool {
@@ -63,7 +72,16 @@ impl Reader {
     }
 
     pub(super) fn is_serving(&self) -> bool {
-        self.mode == ReaderMode::Serving
+        matches!(self.mode, ReaderMode::Serving | ReaderMode::Callbacks)
+    }
+
+    /// Whether the batch calls the callback of a subscription.
+    pub(super) fn is_calling(&self, subscription: Ticket) -> bool {
+        self.mode == ReaderMode::Callbacks && self.called.contains(&subscription)
+    }
+
+    pub(super) fn await_batch(&mut self, node: &Arc<Mailboxes>) {
+        self.awaited.push(RunningBatch::new(node));
     }
 
     pub(super) fn has_unfinished_lines(&self) -> bool {
@@ -72,7 +90,11 @@ impl Reader {
 
     /// Notes events that are being taken from a subscription.
     pub(super) fn on_taken(&mut self, pending: &Pending, events: &[Event]) {
-        self.has_lines |= events.iter().any(|event| event.kind & (kind::WARNING | kind::LOG) != 0);
+        let is_line = |event: &Event| event.kind & (kind::WARNING | kind::LOG) != 0;
+        self.has_lines |= events.iter().any(is_line);
+        if self.mode == ReaderMode::Callbacks && !events.iter().all(is_line) {
+            self.called.push(pending.ticket);
+        }
         let Some(node) = pending.subscriber.mailboxes.as_ref() else { return };
         let is_tracked = self.mode != ReaderMode::Plain;
         let messages = events.iter().filter(|event| is_tracked && event.kind == kind::MESSAGE);
@@ -114,6 +136,8 @@ impl Reader {
     /// Notes that the reader has returned to the queue.
     pub(super) fn finish_batch(&mut self) {
         self.has_lines = false;
+        self.called.clear();
+        self.awaited.clear();
         self.finish_running();
         self.waiting.drain(..).for_each(|taken| taken.node.on_work_finished());
     }
