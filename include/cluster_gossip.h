@@ -1651,11 +1651,15 @@ const gossip_topology *gossip_event_topology(const gossip_event *event);
 
 /* ---- watches: conditions of the node, consensus, and proof that members hold an entry ---- */
 
-// Value of `holders` in gossip_watch_held: all members that are present when the wait ends.
+// Value of `holders` in gossip_watch_held: all members that are present when the wait ends, and at
+// least GOSSIP_HELD_MAJORITY.
 #define GOSSIP_HELD_ALL 0
-// Value of `holders` in gossip_watch_held: more than half of them, this node included. No quorum:
-// a node that is cut off is soon its own majority. Pass a fixed number for one.
+// Value of `holders` in gossip_watch_held: more than half of the present members, and a member on
+// more than half of the hosts, including silent hosts. Only one side of a partition can have that.
 #define GOSSIP_HELD_MAJORITY -1
+// Value of `holders` in gossip_watch_held: all members that are present when the wait ends,
+// however few. A node that is cut off soon needs only itself.
+#define GOSSIP_HELD_PRESENT -2
 // Flag for gossip_watch_wait: waits for the next agreement, one whose entry no gossip_watch_wait
 // for this watch has returned yet. Members agree on another value then, or again.
 #define GOSSIP_WATCH_NEXT 1
@@ -1733,7 +1737,7 @@ gossip_status gossip_watch_key(gossip_watch watch,
 //
 // - seq: the sequence number from gossip_set_with, gossip_delete_seq or gossip_journal_delete_seq,
 //   or the position from gossip_append.
-// - holders: a number of members, this node included; GOSSIP_HELD_ALL or GOSSIP_HELD_MAJORITY.
+// - holders: a number of members, this node included, or one of GOSSIP_HELD_....
 // - members: NULL, or the ids of the members that must hold it: each ends with a NUL, members_len
 //   bytes in all. holders is GOSSIP_HELD_ALL then.
 //

@@ -196,12 +196,16 @@ type Holders struct {
 	named   bool
 }
 
-// HeldByAll stands for all members that are present when the wait ends.
+// HeldByAll stands for all members that are present when the wait ends, and at least
+// [HeldByMajority].
 func HeldByAll() Holders { return Holders{} }
 
-// HeldByMajority stands for more than half of the present members, this node included. That is no
-// quorum: a node that is cut off is soon its own majority. Use [HeldBy] for one.
+// HeldByMajority stands for more than half of the present members, and a member on more than half
+// of the hosts, including silent hosts. Only one side of a partition can have that.
 func HeldByMajority() Holders { return Holders{count: heldMajority} }
+
+// HeldByPresent stands for all members that are present when the wait ends, however few.
+func HeldByPresent() Holders { return Holders{count: heldPresent} }
 
 // HeldBy stands for this number of members, this node included.
 func HeldBy(members int32) Holders {

@@ -199,12 +199,17 @@ const logDebug = C.GOSSIP_LOG_DEBUG
 // Level of a log line: a packet.
 const logTrace = C.GOSSIP_LOG_TRACE
 
-// Value of `holders` in gossip_watch_held: all members that are present when the wait ends.
+// Value of `holders` in gossip_watch_held: all members that are present when the wait ends, and at
+// least GOSSIP_HELD_MAJORITY.
 const heldAll = C.GOSSIP_HELD_ALL
 
-// Value of `holders` in gossip_watch_held: more than half of them, this node included. No quorum: a
-// node that is cut off is soon its own majority. Pass a fixed number for one.
+// Value of `holders` in gossip_watch_held: more than half of the present members, and a member on
+// more than half of the hosts, including silent hosts. Only one side of a partition can have that.
 const heldMajority = C.GOSSIP_HELD_MAJORITY
+
+// Value of `holders` in gossip_watch_held: all members that are present when the wait ends, however
+// few. A node that is cut off soon needs only itself.
+const heldPresent = C.GOSSIP_HELD_PRESENT
 
 // Flag for gossip_watch_wait: waits for the next agreement, one whose entry no gossip_watch_wait
 // for this watch has returned yet. Members agree on another value then, or again.

@@ -28,11 +28,15 @@ use crate::store::goal::Goal;
 /// that must agree; see gossip_watch_asked.
 const COMPUTED: &str = "?";
 
-/// Value of `holders` in gossip_watch_held: all members that are present when the wait ends.
+/// Value of `holders` in gossip_watch_held: all members that are present when the wait ends, and at
+/// least GOSSIP_HELD_MAJORITY.
 pub const GOSSIP_HELD_ALL: i32 = 0;
-/// Value of `holders` in gossip_watch_held: more than half of them, this node included. No quorum:
-/// a node that is cut off is soon its own majority. Pass a fixed number for one.
+/// Value of `holders` in gossip_watch_held: more than half of the present members, and a member on
+/// more than half of the hosts, including silent hosts. Only one side of a partition can have that.
 pub const GOSSIP_HELD_MAJORITY: i32 = -1;
+/// Value of `holders` in gossip_watch_held: all members that are present when the wait ends,
+/// however few. A node that is cut off soon needs only itself.
+pub const GOSSIP_HELD_PRESENT: i32 = -2;
 /// Flag for gossip_watch_wait: waits for the next agreement, one whose entry no gossip_watch_wait
 /// for this watch has returned yet. Members agree on another value then, or again.
 pub const GOSSIP_WATCH_NEXT: u32 = 1;
@@ -211,6 +215,7 @@ unsafe fn holders(count: i32, members: *const c_void, len: usize) -> Result<Hold
         return match count {
             GOSSIP_HELD_ALL => Ok(Holders::All),
             GOSSIP_HELD_MAJORITY => Ok(Holders::Majority),
+            GOSSIP_HELD_PRESENT => Ok(Holders::Present),
             1.. => Ok(Holders::Count(count.unsigned_abs() as usize)),
             _ => Err(invalid(format!("holders is {count}; use a number or one of GOSSIP_HELD_*"))),
         };
@@ -232,7 +237,7 @@ unsafe fn holders(count: i32, members: *const c_void, len: usize) -> Result<Hold
 ///
 /// - seq: the sequence number from gossip_set_with, gossip_delete_seq or gossip_journal_delete_seq,
 ///   or the position from gossip_append.
-/// - holders: a number of members, this node included; GOSSIP_HELD_ALL or GOSSIP_HELD_MAJORITY.
+/// - holders: a number of members, this node included, or one of GOSSIP_HELD_....
 /// - members: NULL, or the ids of the members that must hold it: each ends with a NUL, members_len
 ///   bytes in all. holders is GOSSIP_HELD_ALL then.
 ///

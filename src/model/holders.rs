@@ -2,7 +2,8 @@
 
 /// The members that must hold an entry; see [`Node::wait_held`](crate::Node::wait_held).
 ///
-/// Members that are leaving, banned or dead do not count.
+/// Members that are leaving or banned do not count. A member that is dead only because it is silent
+/// may be running behind a partition, so it counts against a majority.
 ///
 /// ```
 /// # use cluster_gossip::{Config, Holders, Node};
@@ -14,11 +15,14 @@
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 #[non_exhaustive]
 pub enum Holders {
-    /// All members that are present when the wait ends.
+    /// All members that are present when the wait ends, and at least a [`Holders::Majority`].
     All,
-    /// More than half of them, this node included. No quorum: a node that is cut off is soon its
-    /// own majority. Use [`Holders::Count`] for one.
+    /// More than half of the present members, and a member on more than half of the hosts. Only one
+    /// side of a partition can have that.
     Majority,
+    /// All members that are present when the wait ends, however few. A node that is cut off soon
+    /// needs only itself.
+    Present,
     /// This number of members, this node included.
     Count(usize),
     /// The members with these ids.

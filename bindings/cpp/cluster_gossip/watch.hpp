@@ -230,11 +230,13 @@ private:
 /// The members that must hold an entry. Refers to the given ids.
 class holders {
 public:
-    /// All members that are present when the wait ends.
+    /// All members that are present when the wait ends, and at least a majority().
     static holders all() { return holders(GOSSIP_HELD_ALL); }
-    /// More than half of the present members, the node included. No quorum: a node that is cut off
-    /// is soon its own majority. Use count() for one.
+    /// More than half of the present members, and a member on more than half of the hosts,
+    /// including silent hosts. Only one side of a partition can have that.
     static holders majority() { return holders(GOSSIP_HELD_MAJORITY); }
+    /// All members that are present when the wait ends, however few.
+    static holders present() { return holders(GOSSIP_HELD_PRESENT); }
     /// This number of members, the node included.
     static holders count(std::int32_t number) { return holders(number > 0 ? number : -2); }
     /// The members with these ids.

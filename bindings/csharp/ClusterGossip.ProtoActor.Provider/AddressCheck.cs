@@ -55,7 +55,8 @@ namespace ClusterGossip.ProtoActor.Provider
             {
                 // With roster_rule=local, a crashed predecessor is still listed after a restart. It
                 // cannot acknowledge the announcement, so it is gone when this wait ends.
-                await node.WaitHeldAsync(announcement, null, null, token).ConfigureAwait(false);
+                await node.WaitHeldAsync(announcement, Holders.Present, null, token)
+                    .ConfigureAwait(false);
                 rival = node.Members().FirstOrDefault(member => rivals.Contains(member.Id));
             }
             catch (Exception error) when (error is GossipException

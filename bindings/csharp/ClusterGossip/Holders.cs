@@ -5,18 +5,21 @@ using ClusterGossip.Interop;
 namespace ClusterGossip
 {
     /// <summary>
-    /// The members that must hold an entry. Members that leave, are banned or dead do not count.
+    /// The members that must hold an entry. Members that leave or are banned do not count.
     /// </summary>
     public sealed class Holders
     {
-        /// <summary>All members that are present when the wait ends.</summary>
+        /// <summary>All present members, and at least a <see cref="Majority"/>.</summary>
         public static readonly Holders All = new Holders(Constants.HeldAll, null);
 
         /// <summary>
-        /// More than half of the present members, this node included. No quorum: a node that is cut
-        /// off is soon its own majority. Use <see cref="Count"/> for one.
+        /// More than half of the present members, and a member on more than half of the hosts,
+        /// including silent hosts. Only one side of a partition can have that.
         /// </summary>
         public static readonly Holders Majority = new Holders(Constants.HeldMajority, null);
+
+        /// <summary>All members that are present when the wait ends, however few.</summary>
+        public static readonly Holders Present = new Holders(Constants.HeldPresent, null);
 
         /// <summary>The argument <c>holders</c> of the library.</summary>
         internal readonly int Number;

@@ -56,7 +56,7 @@ func (a *addressCheck) run(ctx context.Context, roster clustergossip.Roster) err
 func (a *addressCheck) report(ctx context.Context, address string, rivals []string) error {
 	// With roster_rule=local, a crashed predecessor is still listed after a restart. It cannot
 	// acknowledge the announcement, so it is gone when this wait ends.
-	if err := a.node.WaitHeld(ctx, a.announcement, clustergossip.HeldByAll()); err != nil {
+	if err := a.node.WaitHeld(ctx, a.announcement, clustergossip.HeldByPresent()); err != nil {
 		return err
 	}
 	members, err := a.node.Members()

@@ -57,7 +57,7 @@ pub fn run(options: &Options, out: &mut Output, lost: &Lost) -> Outcome {
     };
     let node = transient_member(&options.access)?;
     let seq = node.retire(&ids)?;
-    node.wait_held(seq, Holders::All, Some(options.access.timeout))?;
+    node.wait_held(seq, Holders::Present, Some(options.access.timeout))?;
     node.leave(None)?;
     let line = |id: &String| match directory.has(id) {
         true => format!("{} is retired", directory.label(id)),

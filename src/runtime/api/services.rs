@@ -223,7 +223,7 @@ impl Node {
         let shared = self.shared();
         if shared.store.members.present() > 1 && !left().is_zero() {
             // A member that does not acknowledge in time must not hold up the shutdown.
-            let _ = self.wait_held(seq, Holders::All, Some(left()));
+            let _ = self.wait_held(seq, Holders::Present, Some(left()));
             shared.signals.wait(Some(left().min(CONNECT_GRACE)), || shared.check().err());
         }
     }

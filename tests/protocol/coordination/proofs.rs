@@ -267,24 +267,46 @@ fn appended_entry_is_held_when_readers_get_it() {
     }
 }
 
-/// The recipe of `docs/agreement.md`.
 #[test]
-fn fixed_count_is_a_quorum_under_a_partition_and_majority_is_none() {
-    const QUORUM: Holders = Holders::Count(3);
+fn only_the_larger_side_of_a_partition_has_a_majority() {
     for seed in seeds(2) {
         let mut world = at_rest(seed, Network::default(), 5);
         world.partition(&[0, 1]);
         let written = set(&mut world, "k", b"small side");
-        let small = world.wait_held(0, written.clone(), QUORUM);
+        let quorums = [Holders::Count(3), Holders::Majority, Holders::All];
+        let small = quorums.clone().map(|holders| world.wait_held(0, written.clone(), holders));
         let seq = world.set(2, "k", b"large side", None).expect("it runs");
-        let large = world.wait_held(2, Written::Key("k".into(), seq), QUORUM);
-        prove(&mut world, seed, written, Holders::Majority);
-        assert_eq!(ended(&mut world, seed, &large), None);
-        world.run(60 * SECOND);
-        assert_eq!(small.get(), None, "seed {seed}");
+        for holders in quorums {
+            let large = world.wait_held(2, Written::Key("k".into(), seq), holders);
+            assert_eq!(ended(&mut world, seed, &large), None);
+        }
+        prove(&mut world, seed, written, Holders::Present);
+        // Beyond the removal of the dead members.
+        world.run(world.base.departed_grace + 60 * SECOND);
+        assert!(small.iter().all(|wait| wait.get().is_none()), "seed {seed}");
         world.heal();
-        assert_eq!(ended(&mut world, seed, &small), None);
+        small.iter().for_each(|wait| assert_eq!(ended(&mut world, seed, wait), None));
     }
+}
+
+#[test]
+fn newcomer_counts_and_names_the_silent_hosts_until_they_are_banned() {
+    let mut world = at_rest(1, Network::default(), 3);
+    world.partition(&[1, 2]);
+    world.run(60 * SECOND);
+    let command = world.start("command", &[0], |settings| settings.weight = 0);
+    world.run(5 * SECOND);
+    let seq = world.set(command, "k", b"v", None).expect("it runs");
+    let outcome = Outcome::default();
+    let wait = (seq, Holders::Majority);
+    world.call(command, |engine, now| engine.add_delivery(now, 1, wait, outcome.clone())).unwrap();
+    world.run(5 * SECOND);
+    let why = world.call(command, |engine, _| engine.explain_delivery(1)).expect("it is open");
+    assert!(why.starts_with("1 of 3 hosts") && why.contains("m1") && why.contains("m2"), "{why}");
+    for id in ["m1", "m2"] {
+        world.call(0, |engine, now| engine.ban(now, id)).unwrap();
+    }
+    assert_eq!(ended(&mut world, 1, &outcome), None);
 }
 
 #[test]

@@ -126,7 +126,7 @@ pub fn check(
         Holders::Members(ids) => {
             ids.contains(&node.id) && owner.store.members.get(node.nonce).is_some()
         }
-        Holders::All => counted.contains(&node.nonce),
+        Holders::All | Holders::Present => counted.contains(&node.nonce),
         _ => true,
     };
     let asked = world.nodes.iter().filter(is_asked);

@@ -27,6 +27,7 @@ impl Run<'_> {
             0 => Holders::Majority,
             1 => Holders::Count(2),
             2 => Holders::Members(vec![self.world.nodes[other].id.clone()]),
+            3 => Holders::Present,
             _ => Holders::All,
         };
         let key = format!("k{}", self.world.rng.random_range(0..12));

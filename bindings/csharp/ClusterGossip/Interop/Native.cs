@@ -240,15 +240,22 @@ namespace ClusterGossip.Interop
 
         /// <summary>
         /// Value of `holders` in gossip_watch_held: all members that are present when the wait
-        /// ends.
+        /// ends, and at least GOSSIP_HELD_MAJORITY.
         /// </summary>
         internal const int HeldAll = 0;
 
         /// <summary>
-        /// Value of `holders` in gossip_watch_held: more than half of them, this node included. No
-        /// quorum: a node that is cut off is soon its own majority. Pass a fixed number for one.
+        /// Value of `holders` in gossip_watch_held: more than half of the present members, and a
+        /// member on more than half of the hosts, including silent hosts. Only one side of a
+        /// partition can have that.
         /// </summary>
         internal const int HeldMajority = -1;
+
+        /// <summary>
+        /// Value of `holders` in gossip_watch_held: all members that are present when the wait
+        /// ends, however few. A node that is cut off soon needs only itself.
+        /// </summary>
+        internal const int HeldPresent = -2;
 
         /// <summary>
         /// Flag for gossip_watch_wait: waits for the next agreement, one whose entry no

@@ -52,6 +52,7 @@ export declare const EVENT_READY = 1073741824;
 export declare const EVENTS_WAIT = 151322624;
 export declare const HELD_ALL = 0;
 export declare const HELD_MAJORITY = -1;
+export declare const HELD_PRESENT = -2;
 export declare const WATCH_NEXT = 1;
 export declare const WATCH_BRIEF = 2;
 export declare const OWNERS_ZONES = 1;

@@ -54,6 +54,7 @@ export const EVENT_READY = 0x40000000;
 export const EVENTS_WAIT = 0x9050000;
 export const HELD_ALL = 0;
 export const HELD_MAJORITY = -1;
+export const HELD_PRESENT = -2;
 export const WATCH_NEXT = 1;
 export const WATCH_BRIEF = 2;
 export const OWNERS_ZONES = 0x1;

@@ -208,11 +208,15 @@ LOG_INFO = 3
 LOG_DEBUG = 4
 #: Level of a log line: a packet.
 LOG_TRACE = 5
-#: Value of `holders` in gossip_watch_held: all members that are present when the wait ends.
+#: Value of `holders` in gossip_watch_held: all members that are present when the wait ends, and at
+#: least GOSSIP_HELD_MAJORITY.
 HELD_ALL = 0
-#: Value of `holders` in gossip_watch_held: more than half of them, this node included. No quorum: a
-#: node that is cut off is soon its own majority. Pass a fixed number for one.
+#: Value of `holders` in gossip_watch_held: more than half of the present members, and a member on
+#: more than half of the hosts, including silent hosts. Only one side of a partition can have that.
 HELD_MAJORITY = -1
+#: Value of `holders` in gossip_watch_held: all members that are present when the wait ends, however
+#: few. A node that is cut off soon needs only itself.
+HELD_PRESENT = -2
 #: Flag for gossip_watch_wait: waits for the next agreement, one whose entry no gossip_watch_wait
 #: for this watch has returned yet. Members agree on another value then, or again.
 WATCH_NEXT = 1

@@ -237,9 +237,9 @@ class Members(Elections):
 
         - ``seq`` may also come from :meth:`delete_seq`, :meth:`append` or
           :meth:`delete_journal_seq`. A newer version of the entry counts too.
-        - ``holders``: ``"all"``, ``"majority"``, a number of members, or a list of member ids.
-          Numbers include this node. A majority is one of the present members, and no quorum: a
-          node that is cut off is soon its own majority. Pass a number for a quorum.
+        - ``holders``: ``"all"``, ``"majority"``, ``"present"``, a number of members, or a list of
+          member ids. Numbers include this node. The first two need a majority of the hosts,
+          including silent hosts, so they time out on the minority side of a partition.
         - ``timeout``: as in :meth:`wait_for_members`. The message of :class:`TimeoutError` names
           members that are not proven to hold the entry.
 

@@ -22,7 +22,7 @@ from ._times import Seconds, deadline, wait_seconds, wait_slice
 if TYPE_CHECKING:
     from ._open_node import OpenNode
 
-#: The members that must hold an entry: ``"all"``, ``"majority"``, a number, or member ids.
+#: The members that must hold an entry: ``"all"``, ``"majority"``, ``"present"``, a number, or ids.
 Holders = Union[str, int, Sequence[str]]
 #: Computes the part of an entry that must agree. None: the entry has no such part.
 Part = Callable[[Entry], Optional[bytes]]
@@ -271,13 +271,20 @@ def goal(node: OpenNode, wait: int, number: int = 0, topic: str | None = None) -
     return Watch(node, _calls.gossip_watch_node, wait, number, topic)
 
 
+_NAMED_HOLDERS = {
+    "all": _constants.HELD_ALL,
+    "majority": _constants.HELD_MAJORITY,
+    "present": _constants.HELD_PRESENT,
+}
+
+
 def held(node: OpenNode, seq: int, holders: Holders) -> Watch:
     """Watches until members hold an entry."""
     count, ids = 0, None
     if isinstance(holders, str):
-        if holders not in ("all", "majority"):
+        if holders not in _NAMED_HOLDERS:
             _wrong_holders(holders)
-        count = _constants.HELD_ALL if holders == "all" else _constants.HELD_MAJORITY
+        count = _NAMED_HOLDERS[holders]
     elif isinstance(holders, int):
         if isinstance(holders, bool) or holders <= 0:
             _wrong_holders(holders)
@@ -290,4 +297,6 @@ def held(node: OpenNode, seq: int, holders: Holders) -> Watch:
 
 
 def _wrong_holders(holders: object) -> NoReturn:
-    raise ValueError(f'holders must be "all", "majority", a positive count or ids, not {holders!r}')
+    raise ValueError(
+        f'holders must be "all", "majority", "present", a positive count or ids, not {holders!r}'
+    )

@@ -8,6 +8,7 @@
 //! Uses the frames `STATEMENT` with the purpose `QUERY`, `WITHHOLDING`, `READABLE_QUERY` and
 //! `READABLE`, and the timer `Delivery`.
 
+mod majority;
 pub(in crate::engine) mod proof;
 mod standstill;
 
@@ -27,6 +28,7 @@ use crate::store::entries::entry::Entry;
 use crate::store::entries::journals;
 use crate::time::Time;
 use crate::wire::frame::{Frame, Purpose, Readable};
+use majority::Hosts;
 use proof::{Need, Verdict};
 use standstill::Standstill;
 
@@ -229,6 +231,7 @@ impl Deliveries {
             return Some("this node is not synced yet, so it does not know the members".to_owned());
         }
         let missing = delivery.missing(cx);
+        let hosts = delivery.hosts(cx).filter(|hosts| !hosts.has_majority());
         let holding = match &delivery.holders {
             Holders::Members(ids) => ids.len() - missing.len(),
             _ => 1 + counting(cx).filter(|life| delivery.proven.contains(life)).count(),
@@ -237,6 +240,9 @@ impl Deliveries {
         let needed = delivery.needed_of(present);
         if present < needed {
             return Some(format!("{present} of {needed} members are present"));
+        }
+        if let Some(hosts) = hosts.filter(|_| holding >= needed) {
+            return Some(hosts.explain(cx));
         }
         let labels = names(cx, missing);
         Some(format!("{holding} of {needed} members hold the entry; not confirmed by: {labels}"))
@@ -295,11 +301,17 @@ impl Delivery {
     /// Number of members that must hold the entry if this many count.
     fn needed_of(&self, present: usize) -> usize {
         match &self.holders {
-            Holders::All => present,
+            Holders::All | Holders::Present => present,
             Holders::Majority => present / 2 + 1,
             Holders::Count(count) => *count,
             Holders::Members(ids) => ids.len(),
         }
+    }
+
+    /// The hosts of which a majority must hold the entry too, if the holders ask for that.
+    fn hosts(&self, cx: &Context) -> Option<Hosts> {
+        let count = || Hosts::count(cx, counting(cx), |life| self.proven.contains(&life));
+        matches!(self.holders, Holders::All | Holders::Majority).then(count)
     }
 
     /// The end of a delivery that has too few holders without the members that refuse it.
@@ -360,7 +372,10 @@ impl Delivery {
             holding += usize::from(self.proven.contains(&life));
         }
         self.needed = self.needed_of(present);
-        if holding >= self.needed { Some(None) } else { self.refusal(cx, present).map(Some) }
+        if holding < self.needed {
+            return self.refusal(cx, present).map(Some);
+        }
+        self.hosts(cx).is_none_or(|hosts| hosts.has_majority()).then_some(None)
     }
 
     /// Members that should hold the entry and are not proven to.
