@@ -1404,6 +1404,9 @@ gossip_status gossip_unsubscribe_nowait(gossip_sub sub);
 // Like GOSSIP_READER_TRACKED, and the reader is a loop that returns to the queue after each batch.
 // A leaving node waits up to leave_timeout until it has handled all received messages.
 #define GOSSIP_READER_SERVING 2
+// Like GOSSIP_READER_SERVING, and the reader calls the application's callbacks. A leaving node
+// also lets it finish its current batch, with events of any kind, for as long as a leader job.
+#define GOSSIP_READER_CALLBACKS 3
 
 // Makes a queue for gossip_subscribe_queue. It may outlive its nodes; free it with
 // gossip_queue_free.
@@ -1454,7 +1457,7 @@ gossip_status gossip_queue_take(gossip_queue queue,
 
 // Sets what the reader of a queue promises about messages: one of GOSSIP_READER_....
 //
-// A reader that is about to block in gossip_leave must stop being GOSSIP_READER_SERVING first, or
+// A reader that is about to block in gossip_leave must become GOSSIP_READER_TRACKED first, or
 // the node waits for it in vain. Callbacks need none of this.
 gossip_status gossip_queue_set_reader(gossip_queue queue, int32_t reader);
 
@@ -1671,11 +1674,15 @@ const gossip_topology *gossip_event_topology(const gossip_event *event);
 
 /* ---- watches: conditions of the node, consensus, and proof that members hold an entry ---- */
 
-// Value of `holders` in gossip_watch_held: all members that are present when the wait ends.
+// Value of `holders` in gossip_watch_held: all members that are present when the wait ends, and at
+// least GOSSIP_HELD_MAJORITY.
 #define GOSSIP_HELD_ALL 0
-// Value of `holders` in gossip_watch_held: more than half of them, this node included. No quorum:
-// a node that is cut off is soon its own majority. Pass a fixed number for one.
+// Value of `holders` in gossip_watch_held: more than half of the present members, and a member on
+// more than half of the hosts, including silent hosts. Only one side of a partition can have that.
 #define GOSSIP_HELD_MAJORITY -1
+// Value of `holders` in gossip_watch_held: all members that are present when the wait ends,
+// however few. A node that is cut off soon needs only itself.
+#define GOSSIP_HELD_PRESENT -2
 // Flag for gossip_watch_wait: waits for the next agreement, one whose entry no gossip_watch_wait
 // for this watch has returned yet. Members agree on another value then, or again.
 #define GOSSIP_WATCH_NEXT 1
@@ -1753,7 +1760,7 @@ gossip_status gossip_watch_key(gossip_watch watch,
 //
 // - seq: the sequence number from gossip_set_with, gossip_delete_seq or gossip_journal_delete_seq,
 //   or the position from gossip_append.
-// - holders: a number of members, this node included; GOSSIP_HELD_ALL or GOSSIP_HELD_MAJORITY.
+// - holders: a number of members, this node included, or one of GOSSIP_HELD_....
 // - members: NULL, or the ids of the members that must hold it: each ends with a NUL, members_len
 //   bytes in all. holders is GOSSIP_HELD_ALL then.
 //
@@ -2278,6 +2285,12 @@ gossip_status gossip_shared_reject(gossip_node node,
 
 // Flag of a listener: it also receives requests, and answers them with gossip_reply.
 #define GOSSIP_SUB_REPLIES 0x20u
+// Flag of a listener: do not wait until the other members know it. It gets a gap if it misses a
+// broadcast meanwhile. For event loops.
+#define GOSSIP_SUB_NO_WAIT 0x40u
+// Flag of a listener: like GOSSIP_SUB_NO_WAIT, without that gap. Wait for GOSSIP_WAIT_LISTENING
+// before you rely on the listener.
+#define GOSSIP_SUB_WAIT_LATER 0x80u
 // Flag of gossip_send: one listener receives the message, round robin. Members that are suspected
 // or slow are used last.
 #define GOSSIP_SEND_ANY 0x1u
@@ -2290,9 +2303,11 @@ gossip_status gossip_shared_reject(gossip_node node,
 
 // Listens on a topic of 1 to 246 bytes until gossip_unsubscribe. The queue gets a
 // GOSSIP_EVENT_MESSAGE with `tag` for each message. A sender's messages arrive in order across all
-// topics of one queue. To know when other members see the listener, use GOSSIP_WAIT_LISTENING.
+// topics of one queue. A synced node waits as for GOSSIP_WAIT_LISTENING, usually for one round
+// trip, so the listener gets every message that is sent after this call, or a gap.
 //
-// flags: 0, or any of GOSSIP_SUB_NO_SELF and GOSSIP_SUB_REPLIES.
+// flags: 0, or any of GOSSIP_SUB_NO_SELF, GOSSIP_SUB_REPLIES, GOSSIP_SUB_NO_WAIT and
+// GOSSIP_SUB_WAIT_LATER.
 //
 // GOSSIP_ERR_INVALID_KEY (the topic), GOSSIP_ERR_LIMIT (each topic counts against
 // max_keys_per_member), GOSSIP_ERR_OBSERVER, GOSSIP_ERR_LEFT, GOSSIP_ERR_BANNED.

@@ -174,6 +174,10 @@ const readerTracked = C.GOSSIP_READER_TRACKED
 // A leaving node waits up to leave_timeout until it has handled all received messages.
 const readerServing = C.GOSSIP_READER_SERVING
 
+// Like GOSSIP_READER_SERVING, and the reader calls the application's callbacks. A leaving node also
+// lets it finish its current batch, with events of any kind, for as long as a leader job.
+const readerCallbacks = C.GOSSIP_READER_CALLBACKS
+
 // The condition of a gossip_watch_held or gossip_watch_node holds, or never will.
 const kindHeld = C.GOSSIP_EVENT_HELD
 
@@ -204,12 +208,17 @@ const logDebug = C.GOSSIP_LOG_DEBUG
 // Level of a log line: a packet.
 const logTrace = C.GOSSIP_LOG_TRACE
 
-// Value of `holders` in gossip_watch_held: all members that are present when the wait ends.
+// Value of `holders` in gossip_watch_held: all members that are present when the wait ends, and at
+// least GOSSIP_HELD_MAJORITY.
 const heldAll = C.GOSSIP_HELD_ALL
 
-// Value of `holders` in gossip_watch_held: more than half of them, this node included. No quorum: a
-// node that is cut off is soon its own majority. Pass a fixed number for one.
+// Value of `holders` in gossip_watch_held: more than half of the present members, and a member on
+// more than half of the hosts, including silent hosts. Only one side of a partition can have that.
 const heldMajority = C.GOSSIP_HELD_MAJORITY
+
+// Value of `holders` in gossip_watch_held: all members that are present when the wait ends, however
+// few. A node that is cut off soon needs only itself.
+const heldPresent = C.GOSSIP_HELD_PRESENT
 
 // Flag for gossip_watch_wait: waits for the next agreement, one whose entry no gossip_watch_wait
 // for this watch has returned yet. Members agree on another value then, or again.
@@ -262,6 +271,14 @@ const shareDefault = C.GOSSIP_SHARE_DEFAULT
 
 // Flag of a listener: it also receives requests, and answers them with gossip_reply.
 const subReplies = C.GOSSIP_SUB_REPLIES
+
+// Flag of a listener: do not wait until the other members know it. It gets a gap if it misses a
+// broadcast meanwhile. For event loops.
+const subNoWait = C.GOSSIP_SUB_NO_WAIT
+
+// Flag of a listener: like GOSSIP_SUB_NO_WAIT, without that gap. Wait for GOSSIP_WAIT_LISTENING
+// before you rely on the listener.
+const subWaitLater = C.GOSSIP_SUB_WAIT_LATER
 
 // Flag of gossip_send: one listener receives the message, round robin. Members that are suspected
 // or slow are used last.

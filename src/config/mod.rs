@@ -9,9 +9,11 @@ pub mod address;
 mod backplane;
 mod declare;
 pub(crate) mod defaults;
+mod discovery;
 pub(crate) mod document;
 mod dump;
 mod form;
+mod guessable;
 mod list;
 pub(crate) mod nearby;
 mod parse;
@@ -79,6 +81,8 @@ pub struct Config {
     warnings: Vec<String>,
     /// Names of settings that texts and variables do not set.
     skipped: &'static [&'static str],
+    /// `CLUSTER_GOSSIP_SEEDS` was set, but listed no seed.
+    has_empty_seeds_variable: bool,
 }
 
 impl Config {
@@ -129,6 +133,7 @@ impl Config {
         for row in ROWS.iter().filter(|row| other.is_given(row.name())) {
             self.set(row.name(), &Zeroizing::new(other.settings.read(row)))?;
         }
+        self.has_empty_seeds_variable |= other.has_empty_seeds_variable;
         Ok(())
     }
 

@@ -58,9 +58,8 @@ fn golden_file_opens_and_encodes_to_the_same_bytes() {
     assert_eq!(value(&node, "bytes"), Some(vec![0u8, 255].into()));
     let flag = node.get_shared("flag").unwrap().unwrap();
     assert_eq!((flag.value(), flag.member()), (Some(true.into()), "web-1"));
-    for gone in ["deleted", "expired"] {
-        assert_eq!(node.share_default(gone, 1).unwrap(), None, "{gone} is remembered");
-    }
+    assert_eq!(node.share_default("deleted", 1).unwrap(), None, "the deletion is remembered");
+    assert!(node.share_default("expired", 1).unwrap().is_some(), "an expiry yields to a default");
 }
 
 #[test]

@@ -167,6 +167,8 @@ fn header_constants_match_library() {
         ("GOSSIP_GET_SYNCED", ffi::state::GOSSIP_GET_SYNCED),
         ("GOSSIP_SUB_SHARED", ffi::sub::GOSSIP_SUB_SHARED),
         ("GOSSIP_SUB_REPLIES", ffi::messages::GOSSIP_SUB_REPLIES),
+        ("GOSSIP_SUB_NO_WAIT", ffi::messages::GOSSIP_SUB_NO_WAIT),
+        ("GOSSIP_SUB_WAIT_LATER", ffi::messages::GOSSIP_SUB_WAIT_LATER),
         ("GOSSIP_SEND_ANY", ffi::messages::GOSSIP_SEND_ANY),
         ("GOSSIP_SEND_NO_SELF", ffi::messages::GOSSIP_SEND_NO_SELF),
         ("GOSSIP_SEND_WITH_GRACE", ffi::messages::GOSSIP_SEND_WITH_GRACE),
@@ -229,10 +231,12 @@ fn header_constants_match_library() {
     put("GOSSIP_READER_PLAIN", ffi::queue::GOSSIP_READER_PLAIN.into());
     put("GOSSIP_READER_TRACKED", ffi::queue::GOSSIP_READER_TRACKED.into());
     put("GOSSIP_READER_SERVING", ffi::queue::GOSSIP_READER_SERVING.into());
+    put("GOSSIP_READER_CALLBACKS", ffi::queue::GOSSIP_READER_CALLBACKS.into());
     put("GOSSIP_LEADER_BEGUN", cluster_gossip::model::event::leadership::BEGUN.into());
     put("GOSSIP_LEADER_ENDED", cluster_gossip::model::event::leadership::ENDED.into());
     put("GOSSIP_HELD_ALL", ffi::watch::GOSSIP_HELD_ALL.into());
     put("GOSSIP_HELD_MAJORITY", ffi::watch::GOSSIP_HELD_MAJORITY.into());
+    put("GOSSIP_HELD_PRESENT", ffi::watch::GOSSIP_HELD_PRESENT.into());
     put("GOSSIP_CONSENSUS_REACHED", ffi::watch::GOSSIP_CONSENSUS_REACHED.into());
     put("GOSSIP_CONSENSUS_CHANGED", ffi::watch::GOSSIP_CONSENSUS_CHANGED.into());
     put("GOSSIP_CONSENSUS_LOST", ffi::watch::GOSSIP_CONSENSUS_LOST.into());

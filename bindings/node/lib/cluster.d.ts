@@ -12,7 +12,7 @@ export type OwnerOptions = k.OwnersFlags & {
     count?: number;
     tag?: string;
 };
-export type Holders = "all" | "majority" | number | readonly string[];
+export type Holders = "all" | "majority" | "present" | number | readonly string[];
 export type Logger = Record<"error" | "warn" | "info" | "debug", (message: string) => unknown>;
 export type Roster = {
     version: bigint;

@@ -70,7 +70,7 @@ const inTime = (reply) => (0, errors_1.attempt)(() => (reply(), true), "TIMEOUT"
 class Messaging extends readers_1.Readers {
     listen(topic, options = {}) {
         (0, options_1.checkOptions)("listen", options, { noSelf: true, replies: true, signal: true });
-        const flags = k.subFlags(options);
+        const flags = k.subFlags({ ...options, noWait: true });
         const subscribe = (queue) => c.gossip_listen_queue(this.handle, topic, flags, queue, 0);
         return new listener_1.Listener(this.handle, subscribe, options);
     }

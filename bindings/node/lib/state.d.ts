@@ -12,7 +12,7 @@ export interface WriteOptions extends k.SetFlags {
 export type ReadOptions = Pick<k.GetFlags, "departed" | "synced"> & {
     member?: string;
 };
-export interface Filter extends Abortable, Omit<k.SubFlags, "prefix" | "replies"> {
+export interface Filter extends Abortable, Omit<k.SubFlags, "prefix" | "replies" | "noWait" | "waitLater"> {
     /** The default is all entry events. */
     kinds?: readonly k.Kind[];
     key?: string;
@@ -45,8 +45,6 @@ export declare class State extends Methods {
     share(key: string, value: Value, options?: WriteOptions & k.ShareFlags): bigint;
     /** Writes a default, which loses to every real write or deletion. Works before the sync too. */
     shareDefault(key: string, value: Value): bigint;
-    /** Reads a shared value, or `fallback` if it is missing, has another type or is not synced. */
-    sharedValue<T extends Value>(key: string, fallback: T): Widened<T>;
     /** Appends to a journal that retains `keep` entries, and returns the new position. */
     append(key: string, value: Value, options?: {
         keep?: number;
@@ -71,8 +69,3 @@ export declare class State extends Methods {
     fold<T>(key: string, fold: (entries: Map<string, Entry>) => T, options?: Abortable): Changes<T>;
     private subscribe;
 }
-/** The type of a literal, so that the fallback `false` reads any boolean. */
-type Widened<T> = T extends object ? T : T extends {
-    valueOf(): infer Base;
-} ? Base : Value;
-export {};

@@ -106,21 +106,6 @@ class State extends methods_1.Methods {
     shareDefault(key, value) {
         return this.share(key, value, { default: true });
     }
-    /** Reads a shared value, or `fallback` if it is missing, has another type or is not synced. */
-    sharedValue(key, fallback) {
-        const entry = (0, errors_1.attempt)(() => this.getShared(key), "NOT_READY");
-        let value = entry && (0, values_1.asTypeOf)(entry.value, fallback);
-        if (value === undefined && typeof entry?.value === "string") {
-            const read = () => c.gossip_get(this.handle, undefined, key, k.GET_SHARED | k.GET_PARSED);
-            const parsed = (0, errors_1.attempt)(read, "NOT_READY")?.[0];
-            value = parsed && (0, values_1.asTypeOf)(parsed.value, fallback);
-        }
-        if (entry && value === undefined) {
-            const expected = (0, convert_1.typeOf)(fallback);
-            (0, errors_1.attempt)(() => c.gossip_shared_reject(this.handle, key, entry.seq, expected), "NOT_READY");
-        }
-        return (value ?? fallback);
-    }
     /** Appends to a journal that retains `keep` entries, and returns the new position. */
     append(key, value, options = {}) {
         const { keep = 0 } = (0, options_1.checkOptions)("append", options, { keep: true });
@@ -169,7 +154,9 @@ class State extends methods_1.Methods {
         (0, options_1.checkOptions)("fold", options, { signal: true });
         (0, convert_1.callable)(fold, "the fold");
         let last = [];
-        return this.subscribe({ ...options, key, view: true, kinds: ["synced"] }, () => {
+        // Not a view, which omits an entry that the fold has read if it is deleted before its event.
+        const kinds = ["entries", "members", "synced"];
+        return this.subscribe({ ...options, key, initial: true, kinds }, () => {
             const entries = (0, errors_1.attempt)(() => this.get(key, { synced: true }), "NOT_READY", "CLOSED");
             const result = entries ? [fold(entries)] : last;
             return (0, node_util_1.isDeepStrictEqual)(result, last) ? [] : [...(last = result)];

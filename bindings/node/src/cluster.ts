@@ -12,7 +12,7 @@ import type { ReadOptions } from "./state";
 import { WAIT_OPTIONS, waitFor, waitOnce, type WaitOptions } from "./wait";
 
 export type OwnerOptions = k.OwnersFlags & { count?: number; tag?: string };
-export type Holders = "all" | "majority" | number | readonly string[];
+export type Holders = "all" | "majority" | "present" | number | readonly string[];
 export type Logger = Record<"error" | "warn" | "info" | "debug", (message: string) => unknown>;
 export type Roster = { version: bigint; entries: Entry[] };
 /** `left` is the remaining time in milliseconds, or 0 for a ban without a duration. */

@@ -62,7 +62,7 @@ export class Messaging extends Readers {
   listen<T extends Value>(topic: string, options?: ListenOptions): Changes<MessageOf<T>>;
   listen(topic: string, options: ListenOptions = {}): Changes {
     checkOptions("listen", options, { noSelf: true, replies: true, signal: true });
-    const flags = k.subFlags(options);
+    const flags = k.subFlags({ ...options, noWait: true });
     const subscribe = (queue: number) => c.gossip_listen_queue(this.handle, topic, flags, queue, 0);
     return new Listener(this.handle, subscribe, options);
   }

@@ -17,7 +17,8 @@ export interface WriteOptions extends k.SetFlags {
 
 export type ReadOptions = Pick<k.GetFlags, "departed" | "synced"> & { member?: string };
 
-export interface Filter extends Abortable, Omit<k.SubFlags, "prefix" | "replies"> {
+export interface Filter
+  extends Abortable, Omit<k.SubFlags, "prefix" | "replies" | "noWait" | "waitLater"> {
   /** The default is all entry events. */
   kinds?: readonly k.Kind[];
   key?: string;
@@ -171,7 +172,9 @@ export class State extends Methods {
     checkOptions("fold", options, { signal: true });
     callable(fold, "the fold");
     let last: T[] = [];
-    return this.subscribe({ ...options, key, view: true, kinds: ["synced"] }, () => {
+    // Not a view, which omits an entry that the fold has read if it is deleted before its event.
+    const kinds: Filter["kinds"] = ["entries", "members", "synced"];
+    return this.subscribe({ ...options, key, initial: true, kinds }, () => {
       const entries = attempt(() => this.get(key, { synced: true }), "NOT_READY", "CLOSED");
       const result = entries ? [fold(entries)] : last;
       return isDeepStrictEqual(result, last) ? [] : [...(last = result)];

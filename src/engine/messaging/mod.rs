@@ -241,7 +241,8 @@ impl Messaging {
         }
         self.listening.advance(cx);
         let deadline = cx.store.messages.requests.next_deadline();
-        let due = self.lanes.due().min(self.listening.due()).min(deadline);
+        let review = cx.store.review_early_broadcasts(cx.now);
+        let due = self.lanes.due().min(self.listening.due()).min(deadline).min(review);
         cx.timers.set(Timer::Messages, due.min(self.linger_until.unwrap_or(Time::NEVER)));
     }
 
@@ -272,7 +273,7 @@ impl Messaging {
                     self.lanes.push(cx.now, life, chunk.clone());
                     self.unmet.on_kept(cx, life);
                     // A request may have been addressed just before the death.
-                    if chunk.has_request {
+                    if chunk.has_request() {
                         cx.store.abandon_requests_to(life);
                     }
                 } else {

@@ -15,6 +15,7 @@ use crate::store::shared::index::{
 };
 use crate::store::shared::tombstones;
 use crate::time::Time;
+use crate::wire::shared::EXPIRED;
 use crate::wire::shared_file::{Limits, Record, rank_if_expired};
 
 /// Size in bytes of a record, as `max_shared_size` counts it.
@@ -201,7 +202,11 @@ impl Store {
                 written: now.back(age),
                 expires,
             };
-            self.put_shared(&mut index, &self.version_of(now, draft));
+            let mut version = self.version_of(now, draft);
+            if record.deleted && record.type_url == EXPIRED {
+                version = self.as_expiry(&version);
+            }
+            self.put_shared(&mut index, &version);
             if !record.deleted && expires != Time::NEVER {
                 index.loaded_ttls.insert(record.key.as_str().into());
             }

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use cluster_gossip::store::events::hub::Filter;
 use cluster_gossip::store::events::queue::Queue;
+use cluster_gossip::store::messages::sending::Outgoing;
 use cluster_gossip::{ListenOptions, Status, To};
 use gossip_sim::checks::messages::ORDERED;
 use gossip_sim::run::{MS, SECOND, seeds};
@@ -112,6 +113,29 @@ fn open_request_to_one_member_rides_out_an_outage() {
         assert!(test.apps.outcomes.is_empty(), "seed {seed}");
         test.reunite();
         assert_eq!(test.apps.outcomes, [("ok", 1)].into(), "seed {seed}");
+    }
+}
+
+#[test]
+fn request_that_times_out_during_an_outage_is_never_handled() {
+    for (seed, size) in seeds(2).into_iter().zip([8, 100_000]) {
+        let mut test = Test::with_grace(seed, GRACE, LARGE);
+        let request = |test: &mut Test, timeout| {
+            let to = To::MemberWithGrace("m3");
+            test.apps.request(&mut test.world, 0, to, (size, timeout)).unwrap();
+        };
+        test.world.partition(&[3]);
+        // The first is sent and lost. The last waits in the lane, because the receiver is silent.
+        request(&mut test, SECOND);
+        request(&mut test, 60 * SECOND);
+        test.run(2500 * MS);
+        request(&mut test, SECOND);
+        test.run(5 * SECOND);
+        assert_eq!(test.send(To::Member("m3"), 8).map(drop), Ok(()));
+        test.reunite();
+        assert_eq!(test.apps.outcomes, [("ok", 1), ("silent", 2)].into(), "seed {seed}");
+        assert_eq!(test.world.nodes[3].metric("direct_messages_received"), 2, "seed {seed}");
+        assert_eq!(test.gaps_at(3), 0, "seed {seed}");
     }
 }
 
@@ -418,5 +442,35 @@ fn joining_a_busy_topic_causes_no_gap() {
         }
         assert_eq!(test.listeners_with_grace(), 5);
         assert_eq!(test.world.sum("direct_message_gaps"), 0);
+    }
+}
+
+/// Whether a listener that does not wait gets a gap for a broadcast at its start, or `earlier`.
+fn has_gap_without_waiting(seed: u64, grace: Duration, earlier: Option<Duration>) -> bool {
+    let mut test = Test::with_grace(seed, grace, LARGE);
+    let broadcast = |test: &mut Test| {
+        let message = Outgoing { to: To::All, topic: "new", type_url: "", value: &[] };
+        assert_eq!(test.world.nodes[0].store.send(test.world.now, message), Ok(0));
+        test.world.call(0, |engine, now| engine.handle_dirty(now));
+    };
+    if let Some(earlier) = earlier {
+        broadcast(&mut test);
+        test.run(earlier);
+    }
+    let (filter, queue) = (Filter::listener("new", ListenOptions::new().no_wait()), Queue::new(0));
+    test.world.nodes[3].store.listen(test.world.now, filter, &queue, (1, 0)).unwrap();
+    test.world.call(3, |engine, now| engine.handle_dirty(now));
+    if earlier.is_none() {
+        broadcast(&mut test);
+    }
+    test.run(SECOND);
+    test.gaps_at(3) > 0
+}
+
+#[test]
+fn listener_that_does_not_wait_gets_a_gap_only_for_a_broadcast_after_its_start() {
+    for (seed, grace) in seeds(2).into_iter().zip([GRACE, Duration::ZERO]) {
+        assert!(has_gap_without_waiting(seed, grace, None), "seed {seed}");
+        assert!(!has_gap_without_waiting(seed, grace, Some(50 * MS)), "seed {seed}");
     }
 }

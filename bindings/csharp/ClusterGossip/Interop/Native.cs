@@ -224,6 +224,13 @@ namespace ClusterGossip.Interop
         internal const int ReaderServing = 2;
 
         /// <summary>
+        /// Like GOSSIP_READER_SERVING, and the reader calls the application's callbacks. A leaving
+        /// node also lets it finish its current batch, with events of any kind, for as long as a
+        /// leader job.
+        /// </summary>
+        internal const int ReaderCallbacks = 3;
+
+        /// <summary>
         /// The condition of a gossip_watch_held or gossip_watch_node holds, or never will.
         /// </summary>
         internal const uint EventHeld = 0x1000000;
@@ -247,15 +254,22 @@ namespace ClusterGossip.Interop
 
         /// <summary>
         /// Value of `holders` in gossip_watch_held: all members that are present when the wait
-        /// ends.
+        /// ends, and at least GOSSIP_HELD_MAJORITY.
         /// </summary>
         internal const int HeldAll = 0;
 
         /// <summary>
-        /// Value of `holders` in gossip_watch_held: more than half of them, this node included. No
-        /// quorum: a node that is cut off is soon its own majority. Pass a fixed number for one.
+        /// Value of `holders` in gossip_watch_held: more than half of the present members, and a
+        /// member on more than half of the hosts, including silent hosts. Only one side of a
+        /// partition can have that.
         /// </summary>
         internal const int HeldMajority = -1;
+
+        /// <summary>
+        /// Value of `holders` in gossip_watch_held: all members that are present when the wait
+        /// ends, however few. A node that is cut off soon needs only itself.
+        /// </summary>
+        internal const int HeldPresent = -2;
 
         /// <summary>
         /// Flag for gossip_watch_wait: waits for the next agreement, one whose entry no
@@ -335,6 +349,18 @@ namespace ClusterGossip.Interop
         /// Flag of a listener: it also receives requests, and answers them with gossip_reply.
         /// </summary>
         internal const uint SubReplies = 0x20;
+
+        /// <summary>
+        /// Flag of a listener: do not wait until the other members know it. It gets a gap if it
+        /// misses a broadcast meanwhile. For event loops.
+        /// </summary>
+        internal const uint SubNoWait = 0x40;
+
+        /// <summary>
+        /// Flag of a listener: like GOSSIP_SUB_NO_WAIT, without that gap. Wait for
+        /// GOSSIP_WAIT_LISTENING before you rely on the listener.
+        /// </summary>
+        internal const uint SubWaitLater = 0x80;
 
         /// <summary>
         /// Flag of gossip_send: one listener receives the message, round robin. Members that are

@@ -192,6 +192,9 @@ READER_TRACKED = 1
 #: Like GOSSIP_READER_TRACKED, and the reader is a loop that returns to the queue after each batch.
 #: A leaving node waits up to leave_timeout until it has handled all received messages.
 READER_SERVING = 2
+#: Like GOSSIP_READER_SERVING, and the reader calls the application's callbacks. A leaving node also
+#: lets it finish its current batch, with events of any kind, for as long as a leader job.
+READER_CALLBACKS = 3
 #: The condition of a gossip_watch_held or gossip_watch_node holds, or never will.
 EVENT_HELD = 0x1000000
 #: Your program must compute parts of entries for a watch: see gossip_watch_asked.
@@ -212,11 +215,15 @@ LOG_INFO = 3
 LOG_DEBUG = 4
 #: Level of a log line: a packet.
 LOG_TRACE = 5
-#: Value of `holders` in gossip_watch_held: all members that are present when the wait ends.
+#: Value of `holders` in gossip_watch_held: all members that are present when the wait ends, and at
+#: least GOSSIP_HELD_MAJORITY.
 HELD_ALL = 0
-#: Value of `holders` in gossip_watch_held: more than half of them, this node included. No quorum: a
-#: node that is cut off is soon its own majority. Pass a fixed number for one.
+#: Value of `holders` in gossip_watch_held: more than half of the present members, and a member on
+#: more than half of the hosts, including silent hosts. Only one side of a partition can have that.
 HELD_MAJORITY = -1
+#: Value of `holders` in gossip_watch_held: all members that are present when the wait ends, however
+#: few. A node that is cut off soon needs only itself.
+HELD_PRESENT = -2
 #: Flag for gossip_watch_wait: waits for the next agreement, one whose entry no gossip_watch_wait
 #: for this watch has returned yet. Members agree on another value then, or again.
 WATCH_NEXT = 1
@@ -255,6 +262,12 @@ CHECK_TIMEOUT_MS = 5000
 SHARE_DEFAULT = 2
 #: Flag of a listener: it also receives requests, and answers them with gossip_reply.
 SUB_REPLIES = 0x20
+#: Flag of a listener: do not wait until the other members know it. It gets a gap if it misses a
+#: broadcast meanwhile. For event loops.
+SUB_NO_WAIT = 0x40
+#: Flag of a listener: like GOSSIP_SUB_NO_WAIT, without that gap. Wait for GOSSIP_WAIT_LISTENING
+#: before you rely on the listener.
+SUB_WAIT_LATER = 0x80
 #: Flag of gossip_send: one listener receives the message, round robin. Members that are suspected
 #: or slow are used last.
 SEND_ANY = 0x1
