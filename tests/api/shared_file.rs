@@ -173,7 +173,10 @@ fn lone_node_refuses_a_truncated_file() {
 fn peer_repairs_a_truncated_file_only_if_it_has_values() {
     let (path, config) = prepare("repair");
     fs::write(&path, &golden()[..90]).unwrap();
+    let earlier = std::time::SystemTime::now() - Duration::from_secs(60);
+    fs::File::options().write(true).open(&path).unwrap().set_modified(earlier).unwrap();
     let peer = Node::open(&config.clone().shared_file("")).unwrap();
+    peer.share("schedule:job", "a run").unwrap();
     let config = config.seeds([peer.address().unwrap()]);
     let node = Node::open(&config).unwrap();
     let error = node.wait_synced(LONG).unwrap_err();
@@ -185,7 +188,7 @@ fn peer_repairs_a_truncated_file_only_if_it_has_values() {
     let node = Node::open(&config).unwrap();
     node.wait_synced(LONG).unwrap();
     node.wait_saved(LONG).unwrap();
-    assert_eq!(saved_keys(&path), ["k"]);
+    assert_eq!(saved_keys(&path), ["k", "schedule:job"]);
     assert_eq!(fs::read(format!("{path}.broken")).unwrap(), golden()[..90]);
 }
 
@@ -256,6 +259,12 @@ fn torn_log_opens_and_damaged_log_is_refused() {
     assert!(keys(&Node::open(&config).unwrap()).starts_with(&["first".into(), "large".into()]));
     let (log, config) = with_log("torn-middle", |bytes| bytes[70] ^= 1);
     assert_refused(&config, &log);
+
+    let peer = Node::open(&config.clone().shared_file("")).unwrap();
+    peer.share("of-peer", 1).unwrap();
+    let repaired = Node::open(&config.seeds([peer.address().unwrap()])).unwrap();
+    repaired.wait_synced(LONG).unwrap();
+    assert_eq!(keys(&repaired), ["large", "of-peer"], "the data file is intact");
 }
 
 #[test]

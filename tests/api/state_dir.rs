@@ -98,6 +98,25 @@ fn values_follow_encryption_a_rotation_and_a_rename() {
 }
 
 #[test]
+fn start_with_a_mistaken_key_hides_no_value_from_a_rotation_or_a_revert() {
+    let [old, new] = [(); 2].map(|()| new_key().unwrap());
+    let config = with(&prepare("mistake").1, &[("keys", &old), ("seal", "require")]);
+    swap(&config, "real");
+    let mistaken = Node::open(&with(&config, &[("keys", &new)])).unwrap();
+    mistaken.share_default("k", "default").unwrap();
+    mistaken.share("other", 1).unwrap();
+    mistaken.close().unwrap();
+    for keys in [format!("{new},{old}"), old, new] {
+        let node = Node::open(&with(&config, &[("keys", &keys)])).unwrap();
+        assert_eq!(
+            [value(&node, "k"), value(&node, "other")],
+            [Some("real".into()), Some(1.into())]
+        );
+        node.close().unwrap();
+    }
+}
+
+#[test]
 fn values_follow_a_rotation_without_a_restart() {
     let [old, new] = [(); 2].map(|()| new_key().unwrap());
     let config = with(&prepare("live").1, &[("keys", &old), ("seal", "require")]);
@@ -139,9 +158,17 @@ fn member_keeps_no_copy_beside_a_member_with_a_shared_file() {
     until("the copy is deleted", || data_files(&root).is_empty());
     node.share("k", 2).unwrap();
     assert!(node.wait_saved(LONG).unwrap_err().message().contains("another member"));
+    let is_log = |entry: std::io::Result<fs::DirEntry>| {
+        entry.unwrap().file_name().to_string_lossy().contains("pending")
+    };
+    let directory = fs::read_dir(&root).unwrap().next().unwrap().unwrap().path();
+    until("the log is deleted", || !fs::read_dir(&directory).unwrap().any(is_log));
     agent.leave(LONG).unwrap();
+    until("the agent has left", || node.members().unwrap().len() == 1);
+    node.share("later", 3).unwrap();
     node.close().unwrap();
-    assert_eq!(swap(&config, ""), None);
+    let node = Node::open(&config).unwrap();
+    assert_eq!([value(&node, "k"), value(&node, "later")], [None, Some(3.into())]);
 }
 
 #[test]

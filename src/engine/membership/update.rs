@@ -53,7 +53,7 @@ pub(crate) fn report_stage(cx: &mut Context, life: LifeId) {
 /// Makes this member synced. Its stage changes first, so that an application which has waited for
 /// the sync finds the node among the owners.
 pub(crate) fn become_synced(cx: &mut Context) {
-    if !cx.store.settle_damage() {
+    if !cx.store.settle_damage(cx.now) {
         return;
     }
     // A node that starts alone may still meet a cluster that has run all the time.

@@ -31,6 +31,7 @@ use crate::time::Time;
 /// The value of `state_dir` that turns the directory off.
 const OFF: &str = "off";
 
+pub(crate) const SHARED_FILE: &str = "shared";
 const LABELS: &str = "labels";
 
 /// The file whose modification time says when a synced node last used the directory.
@@ -44,6 +45,8 @@ const RENEWALS: u32 = 24;
 pub(crate) struct StateDir {
     path: PathBuf,
     is_loopback: bool,
+    /// Other subdirectories with one of the node's labels, such as that of a mistaken secret.
+    pub duplicates: Vec<PathBuf>,
     /// When its use was last noted, and with which labels.
     noted: Mutex<Option<(Time, Vec<String>)>>,
 }
@@ -91,7 +94,7 @@ fn name_prefix(cluster: &str) -> String {
     format!("{}.", cluster.replace(|c| !is_plain(c), "_"))
 }
 
-/// The labels of a node, the most telling first.
+/// The labels of a node. There is at least one.
 fn labels(settings: &Settings, is_loopback: bool) -> Vec<String> {
     let keys = settings.all_keys().unwrap_or_default();
     let mut traits: Vec<_> = keys.iter().map(|key| key.to_text()).collect();
@@ -144,8 +147,10 @@ impl StateDir {
         let is_loopback = local.ip().to_canonical().is_loopback();
         let (labels, all) = (labels(settings, is_loopback), list(&root));
         let known = all.as_deref().unwrap_or_default();
-        let labeled = |label| known.iter().find(|path| path.join(LABELS).join(label).exists());
-        let existing = labels.iter().find_map(labeled);
+        let is_labeled =
+            |path: &&PathBuf| labels.iter().any(|it| path.join(LABELS).join(it).exists());
+        let mut labeled = known.iter().filter(is_labeled);
+        let (existing, duplicates) = (labeled.next(), labeled.cloned().collect());
         let prefix = name_prefix(&settings.cluster);
         let new = || root.join(format!("{prefix}{}.{}", scope(is_loopback), &labels[0][..12]));
         let path = existing.cloned().unwrap_or_else(new);
@@ -174,13 +179,21 @@ impl StateDir {
                  directories"
             )
         });
-        let directory = Some(StateDir { path, is_loopback, noted: Mutex::default() });
+        let directory = Some(StateDir { path, is_loopback, duplicates, noted: Mutex::default() });
         Ok(Found { disk, directory, notice })
     }
 
     /// The data file of the shared values.
     pub(crate) fn shared_file(&self) -> PathBuf {
-        self.path.join("shared")
+        self.path.join(SHARED_FILE)
+    }
+
+    /// Moves all labels of a duplicate to this directory, which has taken its values.
+    pub(crate) fn take_labels(&self, duplicate: &Path) -> io::Result<()> {
+        fs::read_dir(duplicate.join(LABELS))?.try_for_each(|label| {
+            let label = label?;
+            fs::rename(label.path(), self.path.join(LABELS).join(label.file_name()))
+        })
     }
 
     /// The time since a synced node last used the directory, if it exists.

@@ -26,7 +26,7 @@ pub(crate) struct Mark {
     pub has_orphans: bool,
     /// It saves the values on a lasting disk.
     pub saves: bool,
-    /// It is a long-running member with a `shared_file`, so the others keep no copies.
+    /// It is a long-running member whose `shared_file` has them, so the others keep no copies.
     pub has_file: bool,
     /// Since when it and the members that it has synced from have seen all deletions.
     pub history: Time,

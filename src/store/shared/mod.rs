@@ -13,7 +13,7 @@ mod draft;
 mod early_reads;
 pub mod index;
 pub(crate) mod mark;
-mod recovery;
+pub(crate) mod recovery;
 mod refusal;
 mod report;
 pub(crate) mod saving;

@@ -9,14 +9,30 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use crate::error::Status;
 use crate::lock::Mutex;
+use crate::model::keys::schedule_record_key;
 use crate::store::Store;
+use crate::store::entries::entry::Entry;
 use crate::store::shared::index::{DEFAULT_STAMP, carried_rank, rank};
 use crate::time::Time;
+use crate::wire::shared_file::Record;
+
+/// What a starting node has found in its damaged files.
+#[derive(Debug)]
+pub(crate) struct Damage {
+    /// Names the damaged file and the way out.
+    pub refusal: String,
+    /// When that file was last written.
+    pub modified: Time,
+    /// The versions in the other files. They are not loaded yet, because they would make this node
+    /// look like the best one to bootstrap.
+    pub intact: Vec<Record>,
+    /// When they were read, and the wall clock then, in microseconds.
+    pub read_at: (Time, u64),
+}
 
 #[derive(Debug, Default)]
 pub(super) struct Recovery {
-    /// Names the damaged file and the way out.
-    damage: Mutex<Option<String>>,
+    damage: Mutex<Option<Damage>>,
     has_refused: AtomicBool,
     /// When an outdated directory was last used.
     outdated_since: Mutex<Option<Time>>,
@@ -24,7 +40,7 @@ pub(super) struct Recovery {
 
 impl Store {
     /// Notes whether the files are damaged. Only the state at the first sync counts.
-    pub(crate) fn set_damage(&self, damage: Option<String>) {
+    pub(crate) fn set_damage(&self, damage: Option<Damage>) {
         if !self.shared.recovery.has_refused.load(Ordering::Relaxed) {
             *self.shared.recovery.damage.lock() = damage;
         }
@@ -46,21 +62,34 @@ impl Store {
     /// Why this node refuses to start, once it does.
     pub(crate) fn start_refusal(&self) -> Option<String> {
         let recovery = &self.shared.recovery;
-        recovery.has_refused.load(Ordering::Relaxed).then(|| recovery.damage.lock().clone())?
+        let refusal = || Some(recovery.damage.lock().as_ref()?.refusal.clone());
+        recovery.has_refused.load(Ordering::Relaxed).then(refusal)?
     }
 
-    /// Whether this node may become synced: its files are intact, or its peers have values.
-    pub(crate) fn settle_damage(&self) -> bool {
-        if !self.is_starting() {
-            return true;
+    /// Whether this node may become synced: its files are intact, or its peers can repair them.
+    pub(crate) fn settle_damage(&self, now: Time) -> bool {
+        let recovery = &self.shared.recovery;
+        let modified = recovery.damage.lock().as_ref().map(|damage| damage.modified);
+        let Some(modified) = modified.filter(|_| self.is_starting()) else { return true };
+        if recovery.has_refused.load(Ordering::Relaxed) || !self.can_peers_repair(now, modified) {
+            recovery.has_refused.store(true, Ordering::Relaxed);
+            return false;
         }
-        let (recovery, stamp) = (&self.shared.recovery, self.latest_shared_stamp());
-        let mut damage = recovery.damage.lock();
-        if stamp > DEFAULT_STAMP && !recovery.has_refused.load(Ordering::Relaxed) {
-            *damage = None;
+        let damage = recovery.damage.lock().take();
+        if let Some(Damage { intact, read_at: (at, wall_us), .. }) = damage {
+            self.restore_shared(at, wall_us, intact);
         }
-        recovery.has_refused.store(damage.is_some(), Ordering::Relaxed);
-        damage.is_none()
+        true
+    }
+
+    /// Whether the cluster had values when the file was written, or has real values now. A peer that
+    /// has started empty writes defaults and the records of schedules by itself.
+    fn can_peers_repair(&self, now: Time, modified: Time) -> bool {
+        let of_schedules = schedule_record_key("");
+        let is_real =
+            |one: &Entry| one.seq() > DEFAULT_STAMP && !one.key().starts_with(&of_schedules);
+        self.marks(now).any(|mark| mark.history <= modified)
+            || self.shared.index.read().find("", true).any(is_real)
     }
 
     /// Drops the outdated versions that no member has, if the cluster has run for long enough to
@@ -89,7 +118,9 @@ impl Store {
         for key in self.shared_keys() {
             let Some(version) = self.shared_version(&key) else { continue };
             let copies = self.shared_copies(&key);
-            if copies.iter().all(|copy| carried_rank(copy, now) != Some(rank(&version))) {
+            // The deletion of a recent version cannot have been forgotten.
+            let is_old = version.head().written() + self.settings().record_time() <= now;
+            if is_old && copies.iter().all(|copy| carried_rank(copy, now) != Some(rank(&version))) {
                 dropped += usize::from(!version.head().deleted);
                 self.forget_shared(now, &version);
                 // The dropped version may have hidden a lower one, such as a default.

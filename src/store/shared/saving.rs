@@ -10,6 +10,7 @@ use crate::error::{Error, Result, Status};
 use crate::lock::Mutex;
 use crate::model::StateDisk;
 use crate::store::Store;
+use crate::store::news::News;
 use crate::store::shared::index::is_placeholder;
 use crate::store::shared::snapshot;
 use crate::time::Time;
@@ -27,6 +28,8 @@ pub(super) struct Saving {
     changed: Mutex<Option<BTreeSet<Box<str>>>>,
     /// This node keeps no copy, because another member has a `shared_file`.
     is_suspended: AtomicBool,
+    /// A save has covered all versions of the synced node, and none has failed since.
+    is_file_usable: AtomicBool,
     /// The host was warned that its values end with this node.
     has_warned: AtomicBool,
     /// That warning, if no subscription could receive it.
@@ -160,11 +163,7 @@ impl Store {
         progress.awaited
     }
 
-    /// Whether this node keeps no copy, because another member has a `shared_file`.
-    pub(crate) fn is_saving_suspended(&self) -> bool {
-        self.shared.saving.is_suspended.load(Ordering::Relaxed)
-    }
-
+    /// Notes whether this node keeps no complete copy, because a member has a `shared_file`.
     pub(crate) fn suspend_saving(&self, is_suspended: bool) {
         self.shared.saving.is_suspended.store(is_suspended, Ordering::Relaxed);
     }
@@ -173,7 +172,7 @@ impl Store {
     pub(crate) fn why_unsaved(&self) -> Option<&'static str> {
         let settings = self.settings();
         Some(match settings.state_disk {
-            _ if self.is_saving_suspended() => {
+            _ if self.shared.saving.is_suspended.load(Ordering::Relaxed) => {
                 "another member has a shared_file; set shared_file on this node too"
             }
             _ if settings.saves_for_good() => return None,
@@ -257,14 +256,33 @@ impl Store {
                 return self.fail_saves(number, error);
             }
         }
+        let is_complete = !self.has_unsaved(&progress);
         drop(progress);
+        if is_complete && self.is_synced() {
+            self.set_file_usable(true);
+        }
         self.report_saves();
+    }
+
+    /// Whether other members can rely on this node's `shared_file` instead of their own copies.
+    pub(crate) fn is_file_usable(&self) -> bool {
+        self.shared.saving.is_file_usable.load(Ordering::Relaxed)
+    }
+
+    fn set_file_usable(&self, is_usable: bool) {
+        if self.settings().has_shared_file()
+            && self.shared.saving.is_file_usable.swap(is_usable, Ordering::Relaxed) != is_usable
+        {
+            self.news.add(News::SHARED);
+            self.wake_engine();
+        }
     }
 
     /// Ends the waits for all saves up to the number `last` with an error, and warns if the error
     /// is new. If a save hangs, `last` is `u64::MAX`, because no later save can begin.
     pub(crate) fn fail_saves(&self, last: u64, error: Error) {
         let former = self.shared.saving.progress.lock().failure.replace((last, error.clone()));
+        self.set_file_usable(false);
         if former.is_none_or(|(_, former)| former != error) {
             self.warn_shared("shared_file", error.status(), error.message());
         }

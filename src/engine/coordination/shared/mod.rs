@@ -134,7 +134,7 @@ impl Carrier {
         let has_orphans = (is_banned || self.is_reviewing || self.agenda.has_orphans())
             && heirs::has_newcomer(cx);
         let saves = cx.settings.saves_for_good();
-        let has_file = cx.settings.has_shared_file() && cx.settings.bind_ports().is_some();
+        let has_file = cx.store.is_file_usable() && cx.settings.bind_ports().is_some();
         let mark = Mark { doubts: self.doubt.is_some(), has_orphans, saves, has_file, history };
         // Fails only if this node has left or failed, and then it inherits nothing.
         let published = former.zip(self.published_history);

@@ -23,7 +23,6 @@ use crate::model::NodeState;
 use crate::model::event::Level;
 use crate::runtime::host::blocking::{Job, Outcome};
 use crate::runtime::host::clock;
-use crate::runtime::task::node_core::TARGET;
 use crate::runtime::task::state_dir::StateDir;
 use crate::runtime::task::wait::Signals;
 use crate::store::Store;
@@ -31,7 +30,7 @@ use crate::store::shared::snapshot;
 use disk::Disk;
 use log::Log;
 use reader::{Reader, Stored, file_error};
-use saver::{Files, Saver, stored_form};
+use saver::{Files, Saver, TARGET, stored_form};
 
 /// Delay between a change and its save, so that a burst of writes costs one save.
 const DELAY: Duration = Duration::from_millis(100);
@@ -95,11 +94,13 @@ impl SharedFile {
         if let Some(age) = state_dir.as_ref().and_then(StateDir::time_since_use) {
             store.note_last_use(clock::now(), clock::now().back(age));
         }
-        let mut reader = Reader::default();
-        let stored = reader.read_all(&disk, &settings)?;
-        check_limits(&disk, &stored, &settings)?;
+        let files = Files { disk, state_dir, log: Mutex::new(Log::new(unique)) };
+        files.merge_duplicates(&settings)?;
+        let (disk, mut reader) = (&files.disk, Reader::default());
+        let stored = reader.read_all(disk, &settings)?;
+        check_limits(disk, &stored, &settings)?;
         // A full disk is no mistake in the settings. The node runs, and its first save warns.
-        if state_dir.is_none()
+        if files.state_dir.is_none()
             && let Some(error) = disk.probe(unique).err().filter(|error| !is_full(error))
         {
             let advice = "choose a path in an existing directory that this process may write to";
@@ -112,7 +113,6 @@ impl SharedFile {
         });
         let saver = Mutex::new(Saver::load(reader, stored, store));
         store.attach_saver();
-        let files = Files { disk, state_dir, log: Mutex::new(Log::new(unique)) };
         let (is_closing, has_exit_timed_out) = Default::default();
         Ok(Some(Arc::new(SharedFile { files, saver, is_closing, has_exit_timed_out })))
     }
@@ -126,7 +126,6 @@ impl SharedFile {
     /// death of this process. If that fails, the next save tries again and reports the error.
     pub(crate) fn log_write(&self, store: &Store, key: &str) {
         if !store.is_saver_idle()
-            && !store.is_saving_suspended()
             && let Some(record) = store.shared_record(clock::now(), clock::wall_us(), key)
         {
             let settings = store.settings();

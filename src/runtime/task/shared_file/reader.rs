@@ -88,9 +88,10 @@ impl Reader {
                 stored.records = content.records;
             }
             Some(Ok(content)) => {
+                let other = if settings.has_shared_file() { "path" } else { "state_dir" };
                 return refuse(&format!(
-                    "belongs to the cluster {}, not {}; choose another path, or set cluster_alias \
-                     if the cluster was renamed",
+                    "belongs to the cluster {}, not {}; choose another {other}, or set \
+                     cluster_alias if the cluster was renamed",
                     shown(&content.cluster),
                     shown(&settings.cluster)
                 ));
@@ -190,6 +191,11 @@ impl Reader {
         self.is_current.then_some(records)
     }
 
+    /// Whether there is no file.
+    pub(super) fn is_empty(&self) -> bool {
+        self.data.is_none() && self.pending.is_empty()
+    }
+
     /// Size of the data file in bytes; `None` if it is missing.
     pub(super) fn data_size(&self) -> Option<u64> {
         self.data.map(|revision| revision.size)
@@ -209,7 +215,7 @@ impl Reader {
             sync_file(&File::options().read(true).write(cfg!(windows)).open(path)?)?;
             position.is_synced = true;
         }
-        if !self.is_directory_synced {
+        if !self.is_directory_synced && !self.is_empty() {
             disk.sync_directory()?;
             self.is_directory_synced = true;
         }

@@ -6,6 +6,8 @@
 //! A deployment or a cleanup job may delete the files, or put an older copy in their place. A save
 //! without changes therefore checks them, and writes only if saved versions are missing.
 
+#![allow(clippy::disallowed_methods, reason = "reads the age of a file")]
+
 use std::collections::BTreeMap;
 use std::io;
 use std::path::Path;
@@ -18,16 +20,19 @@ use crate::model::LifeId;
 use crate::model::event::Level;
 use crate::runtime::host::clock;
 use crate::runtime::host::file_lock::FileLock;
-use crate::runtime::task::node_core::TARGET;
 use crate::runtime::task::shared_file::disk::Disk;
 use crate::runtime::task::shared_file::log::Log;
 use crate::runtime::task::shared_file::reader::{Reader, Stored, file_error};
-use crate::runtime::task::state_dir::StateDir;
+use crate::runtime::task::state_dir::{SHARED_FILE, StateDir};
 use crate::runtime::task::stderr;
 use crate::store::Store;
+use crate::store::shared::recovery::Damage;
 use crate::store::shared::snapshot::{self, Baseline};
 use crate::time::Time;
 use crate::wire::shared_file::{Content, Record};
+
+/// Part of the library that the log lines name.
+pub(super) const TARGET: &str = "runtime";
 
 /// Size in bytes up to which the data file is rewritten at each save. A disk writes no less.
 const PAGE_SIZE: u64 = 4096;
@@ -58,6 +63,25 @@ impl Files {
         file_error(settings, &self.disk.path, Status::NoResources, &why).caused_by(error)
     }
 
+    /// Takes over the values of the other state directories that belong to this node's cluster. A
+    /// damaged directory keeps its labels, so that a later start can merge its repaired files.
+    pub(super) fn merge_duplicates(&self, settings: &Settings) -> Result<()> {
+        let Some(directory) = &self.state_dir else { return Ok(()) };
+        let failed = |error| self.save_error(settings, error);
+        for duplicate in &directory.duplicates {
+            let other = Disk::new(&duplicate.join(SHARED_FILE));
+            let stored = Reader::default().read_all(&other, settings)?;
+            self.append(settings, &stored.records).map_err(failed)?;
+            let mut reader = Reader::default();
+            reader.read_all(&self.disk, settings)?;
+            // This fails if another worker merges or compacts too. The next start tries again.
+            if reader.sync(&self.disk).is_ok() && stored.damaged.is_empty() {
+                let _ = directory.take_labels(duplicate);
+            }
+        }
+        Ok(())
+    }
+
     /// Appends records to this node's log.
     pub(super) fn append(&self, settings: &Settings, records: &[Record]) -> io::Result<()> {
         let append = || self.log.lock().append(&self.disk, &settings.cluster, records);
@@ -83,6 +107,8 @@ pub(super) struct Saver {
     loss: Option<(usize, bool)>,
     /// When a member with a `shared_file` was last present.
     file_member_seen: Option<Time>,
+    /// When the node loaded an outdated directory, until it has met a member.
+    outdated_at: Option<Time>,
 }
 
 impl Saver {
@@ -94,7 +120,8 @@ impl Saver {
             Some(found) => *found != header,
             None => settings.has_shared_file(),
         };
-        let mut saver = Saver { reader, must_compact, ..Saver::default() };
+        let outdated_at = store.awaits_recovery().then(clock::now);
+        let mut saver = Saver { reader, must_compact, outdated_at, ..Saver::default() };
         saver.review(store, &stored);
         saver
     }
@@ -120,11 +147,8 @@ impl Saver {
             self.loss.get_or_insert((missing, stored.header.is_none()));
         }
         if store.is_starting() {
-            let damage = stored.damaged.first().map(|path| refusal(&store.settings(), path));
-            // Part of the values would make this node look like the best one to bootstrap.
-            let is_damaged = damage.is_some();
-            store.set_damage(damage);
-            if is_damaged {
+            store.set_damage(stored.damaged.first().map(|path| damage(store, path, stored)));
+            if !stored.damaged.is_empty() {
                 return;
             }
         }
@@ -191,13 +215,22 @@ impl Saver {
     fn try_save(&mut self, files: &Files, store: &Store, is_last: bool) -> Result<()> {
         let settings = store.settings();
         let failed = |error| files.save_error(&settings, error);
-        if self.suspend_if_needed(files, store).map_err(failed)? {
-            store.begin_save(clock::now(), clock::wall_us(), false);
-            return Ok(());
+        let now = clock::now();
+        let has_file_member = files.state_dir.is_some() && store.marks(now).any(|it| it.has_file);
+        self.file_member_seen = has_file_member.then_some(now).or(self.file_member_seen);
+        let is_suspended = self.file_member_seen.is_some_and(|seen| now < seen + SUSPENSION);
+        store.suspend_saving(is_suspended);
+        if has_file_member {
+            return self.delete_copy(files, store).map_err(failed);
         }
         self.refresh(files, store)?;
-        let is_empty = self.reader.data_size().is_none() && self.reader.pending_size().0 == 0;
-        let is_unused = is_empty && files.state_dir.is_some() && store.shared_size().0 == 0;
+        if is_suspended {
+            // The absent member's file has the older versions, but not these.
+            let changed = store.begin_save(now, clock::wall_us(), false).records;
+            return self.append_missing(files, store, changed);
+        }
+        let is_unused =
+            self.reader.is_empty() && files.state_dir.is_some() && store.shared_size().0 == 0;
         if is_unused || store.awaits_recovery() {
             self.must_compact = true;
             store.skip_save();
@@ -217,38 +250,34 @@ impl Saver {
             let lock = files.disk.lock().map_err(failed)?;
             self.write(files, store, lock.as_ref())?;
         }
+        // A brief run alone must not make an outdated directory current.
+        self.outdated_at
+            .take_if(|at| store.members.present() > 1 || *at + settings.record_time() <= now);
         match &files.state_dir {
+            Some(directory) if self.outdated_at.is_some() => directory.create(&settings),
             Some(directory) if !store.is_starting() => directory.note_use(&settings, is_last),
             _ => Ok(()),
         }
         .map_err(failed)
     }
 
-    /// Deletes the copy in the state directory while a member has a `shared_file`. The copy would
-    /// undo a rollback of that file. Returns whether this node keeps no copy.
-    fn suspend_if_needed(&mut self, files: &Files, store: &Store) -> io::Result<bool> {
-        let now = clock::now();
-        if files.state_dir.is_some() && store.marks(now).any(|mark| mark.has_file) {
-            self.file_member_seen = Some(now);
-        }
-        let file_member_seen = self.file_member_seen.filter(|seen| now < *seen + SUSPENSION);
-        store.suspend_saving(file_member_seen.is_some());
-        if file_member_seen.is_none() {
-            return Ok(false);
-        }
+    /// Deletes the copy in the state directory, which would undo a rollback of another member's
+    /// `shared_file`.
+    fn delete_copy(&mut self, files: &Files, store: &Store) -> io::Result<()> {
+        store.begin_save(clock::now(), clock::wall_us(), false);
+        let file_member_seen = self.file_member_seen;
         *self = Saver { must_compact: true, file_member_seen, ..Saver::default() };
         if (files.disk.data_revision().is_some() || !files.disk.pending()?.is_empty())
             && let Some(lock) = files.disk.lock()?
         {
             files.disk.remove_all(&lock)?;
         }
-        Ok(true)
+        Ok(())
     }
 
     /// Without the lock, another worker is slow or paused, and the compaction waits.
     fn write(&mut self, files: &Files, store: &Store, lock: Option<&FileLock>) -> Result<()> {
         let settings = store.settings();
-        let failed = |error| files.save_error(&settings, error);
         self.refresh(files, store)?;
         if let Some(lock) = lock.filter(|_| self.must_compact || self.is_compaction_due()) {
             return self.compact(files, store, lock);
@@ -258,17 +287,29 @@ impl Saver {
         if let Some(lock) = lock.filter(|_| self.must_compact) {
             return self.compact(files, store, lock);
         }
-        let mut records = stored_form(&settings, unsaved.records);
-        if unsaved.is_complete {
-            let stored = self.reader.read_all(&files.disk, &settings)?;
-            self.review(store, &stored);
-            let on_disk = Baseline::of(&stored.records);
-            records.retain(|record| !on_disk.covers(record));
-        } else {
-            records.retain(|record| !self.baseline.covers(record));
+        if !unsaved.is_complete {
+            return self.append_missing(files, store, unsaved.records);
         }
+        // The baseline may name versions that the files have lost.
+        let stored = self.reader.read_all(&files.disk, &settings)?;
+        self.review(store, &stored);
+        let (on_disk, mut records) = (Baseline::of(&stored.records), unsaved.records);
+        records = stored_form(&settings, records);
+        records.retain(|record| !on_disk.covers(record));
+        self.append_and_sync(files, store, &records)
+    }
+
+    fn append_missing(&mut self, files: &Files, store: &Store, held: Vec<Record>) -> Result<()> {
+        let mut records = stored_form(&store.settings(), held);
+        records.retain(|record| !self.baseline.covers(record));
+        self.append_and_sync(files, store, &records)
+    }
+
+    fn append_and_sync(&mut self, files: &Files, store: &Store, records: &[Record]) -> Result<()> {
+        let settings = store.settings();
+        let failed = |error| files.save_error(&settings, error);
         if !records.is_empty() {
-            files.append(&settings, &records).map_err(failed)?;
+            files.append(&settings, records).map_err(failed)?;
             self.refresh(files, store)?;
         }
         self.reader.sync(&files.disk).map_err(failed)
@@ -342,11 +383,18 @@ pub(super) fn stored_form(settings: &Settings, mut records: Vec<Record>) -> Vec<
     records
 }
 
-fn refusal(settings: &Settings, damaged: &Path) -> String {
+fn damage(store: &Store, path: &Path, stored: &Stored) -> Damage {
     let why = "is truncated or corrupt, and no running member has shared values to repair it. \
                Start another member first, or replace the file with a copy. To start without its \
                values, delete the file, and then run `cluster-gossip restore` if you have a backup";
-    file_error(settings, damaged, Status::BadSetting, why).message().to_owned()
+    let age =
+        path.metadata().and_then(|file| file.modified()).ok().and_then(|at| at.elapsed().ok());
+    Damage {
+        refusal: file_error(&store.settings(), path, Status::BadSetting, why).message().to_owned(),
+        modified: clock::now().back(age.unwrap_or(Duration::MAX)),
+        intact: stored.records.clone(),
+        read_at: (clock::now(), clock::wall_us()),
+    }
 }
 
 fn warn(store: &Store, path: &Path, why: &str) {
