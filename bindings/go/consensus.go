@@ -211,7 +211,7 @@ func HeldByPresent() Holders { return Holders{count: heldPresent} }
 func HeldBy(members int32) Holders {
 	if members < 1 {
 		// The library refuses it with a message that names the number.
-		return Holders{count: min(members, heldMajority) - 1}
+		return Holders{count: min(members, heldPresent) - 1}
 	}
 	return Holders{count: members}
 }

@@ -283,7 +283,7 @@ TEST(members_are_proven_to_hold_an_entry) {
     CHECK(strstr(message, "unknown") != NULL);
     CHECK_STATUS(held(a, seq + 1000, NULL, 0, message), GOSSIP_ERR_INVALID_ARGUMENT);
     CHECK_STATUS(held(a, seq, "b", 1, message), GOSSIP_ERR_INVALID_ARGUMENT);
-    CHECK_STATUS(gossip_wait_held(a, seq, -2, NULL, 0, 0, NULL, 0), GOSSIP_ERR_INVALID_ARGUMENT);
+    CHECK_STATUS(gossip_wait_held(a, seq, -3, NULL, 0, 0, NULL, 0), GOSSIP_ERR_INVALID_ARGUMENT);
 
     /* There are no three members, so the watch stays open until it is freed. */
     CHECK_OK(gossip_watch_held(a, seq, 3, NULL, 0, &watch, NULL, 0));

@@ -238,7 +238,9 @@ public:
     /// All members that are present when the wait ends, however few.
     static holders present() { return holders(GOSSIP_HELD_PRESENT); }
     /// This number of members, the node included.
-    static holders count(std::int32_t number) { return holders(number > 0 ? number : -2); }
+    static holders count(std::int32_t number) {
+        return holders(number > 0 ? number : GOSSIP_HELD_PRESENT - 1);
+    }
     /// The members with these ids.
     static holders members(std::initializer_list<std::string_view> ids) {
         holders made(GOSSIP_HELD_ALL);
