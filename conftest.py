@@ -10,6 +10,7 @@ import os
 import site
 import sys
 import uuid
+from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
@@ -64,6 +65,8 @@ def _state_home(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 
 @pytest.fixture(autouse=True)
-def _state_of_test(_state_home: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def _state_of_test(_state_home: Path) -> Iterator[None]:
     """Keeps the values that one test saves from the next test."""
-    monkeypatch.setenv("XDG_STATE_HOME", str(_state_home / uuid.uuid4().hex))
+    os.environ["XDG_STATE_HOME"] = str(_state_home / uuid.uuid4().hex)
+    yield
+    os.environ["XDG_STATE_HOME"] = str(_state_home)

@@ -109,7 +109,8 @@ fn last_holder_warns_on_standard_error_at_exit_and_when_a_service_closes() {
         let [test, exiting] = ["test", "exiting"].map(|id| open(&[("id", id)]));
         let port = std::net::UdpSocket::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
         let range = format!("127.0.0.1:{port}-{}", port.saturating_add(9));
-        let service = open(&[("id", "service"), ("cluster", "last-holder"), ("bind", &range)]);
+        let lasting = [("cluster", "last-holder"), ("bind", &range), ("state_dir", "off")];
+        let service = open(&[&[("id", "service")], &lasting[..]].concat());
         for node in [&test, &exiting, &service] {
             node.wait_synced(Some(LONG)).unwrap();
             node.share("flag", true).unwrap();

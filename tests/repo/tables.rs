@@ -140,6 +140,7 @@ fn each_default_survives_text_and_back() {
         assert!(std::mem::take(&mut again.is_bind_explicit));
         assert!(std::mem::take(&mut again.is_message_grace_explicit));
         assert!(std::mem::take(&mut again.is_seal_explicit));
+        assert!(std::mem::take(&mut again.is_require_peer_explicit));
         assert!(std::mem::take(&mut again.is_leave_timeout_explicit));
         assert_eq!(format!("{again:?}"), format!("{settings:?}"));
     }

@@ -53,9 +53,11 @@ def _state_home(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 
 @pytest.fixture(autouse=True)
-def _state_of_test(_state_home: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def _state_of_test(_state_home: Path) -> Iterator[None]:
     """Keeps the values that one test saves from the next test."""
-    monkeypatch.setenv("XDG_STATE_HOME", str(_state_home / uuid.uuid4().hex))
+    os.environ["XDG_STATE_HOME"] = str(_state_home / uuid.uuid4().hex)
+    yield
+    os.environ["XDG_STATE_HOME"] = str(_state_home)
 
 
 def until(what: str, probe: Callable[[], T]) -> T:

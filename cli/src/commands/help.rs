@@ -36,7 +36,10 @@ const GROUPS: [Group; 8] = [
     },
     Group { heading: "Elect a leader", commands: &["lead", "leader", "elections"] },
     Group { heading: "Manage members", commands: &["agent", "retire", "ban", "unban", "bans"] },
-    Group { heading: "Set up", commands: &["settings", "keygen", "completions", "man", "help"] },
+    Group {
+        heading: "Set up",
+        commands: &["settings", "state", "keygen", "completions", "man", "help"],
+    },
 ];
 
 /// Replaces the help's list of subcommands.

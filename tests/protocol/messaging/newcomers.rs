@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use cluster_gossip::model::MemberStatus;
+use cluster_gossip::model::NodeState;
 use cluster_gossip::{Status, To};
-use gossip_sim::run::{MS, SECOND, must, seeds, status};
+use gossip_sim::run::{MS, SECOND, must, seeds};
 use gossip_sim::world::{Latency, Start, World};
 
 use super::messages::{LARGE, Test};
@@ -254,7 +254,7 @@ fn sender_that_returns_only_to_leave_causes_a_gap_at_a_listener_that_it_has_neve
         test.world.cuts.one_way(3, newcomer);
         test.world.cuts.one_way(newcomer, 3);
         test.world.call(0, |engine, now| engine.ban(now, "m3")).unwrap();
-        let has_returned = |world: &World| status(world, 0, "m3") == Some(MemberStatus::Alive);
+        let has_returned = |world: &World| world.nodes[3].store.state() == NodeState::Banned;
         assert!(test.world.run_until(60 * SECOND, MS, has_returned), "seed {seed}");
         test.world.leave(3);
         test.run(10 * SECOND);
