@@ -239,7 +239,8 @@ def test_worker_answers_503_until_it_is_synced(cluster: Cluster, server: str) ->
             until("the worker is synced", lambda: cluster.banner()[0] != 503)
             until("it has the banner", lambda: cluster.banner() == (200, "from the seed"))
             node.share("banner", b"not a string")
-            until("it ignores a value of another type", lambda: cluster.banner() == (200, None))
+            node.wait_held(node.share("later", 1), "present", timeout=LIMIT_SECONDS)
+            assert cluster.banner() == (200, "from the seed"), "it keeps the last good value"
 
 
 def add_background_tasks(app: Path) -> None:
@@ -249,7 +250,8 @@ def add_background_tasks(app: Path) -> None:
     snippet = section.split("```python\n")[1].split("```")[0]
     indent = " " * 8
     head, tail = app.read_text().split(indent + 'yield {"node": node}\n')
-    head = head.replace("import os\n", "import asyncio, os\nfrom cluster_gossip import Kind\n")
+    imports = "import asyncio, os, cluster_gossip\nfrom cluster_gossip import Kind\n"
+    head = head.replace("import cluster_gossip\n", imports)
     app.write_text(head + textwrap.indent(snippet, indent) + tail)
 
 

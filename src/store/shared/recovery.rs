@@ -82,8 +82,8 @@ impl Store {
         true
     }
 
-    /// Whether the cluster had values when the file was written, or has real values now. A peer that
-    /// has started empty writes defaults and the records of schedules by itself.
+    /// Whether the cluster had values when the file was written, or has real values now. A peer
+    /// that has started empty writes defaults and the records of schedules by itself.
     fn can_peers_repair(&self, now: Time, modified: Time) -> bool {
         let of_schedules = schedule_record_key("");
         let is_real =
