@@ -4,7 +4,7 @@
     benches/run.py [NAME...] [--json FILE]
 
 Builds and runs the benchmarks, prints a table and writes it as JSON. Without names it runs all,
-which takes about twelve minutes. docs/internals/benchmarks.md explains each figure. Other
+which takes about twelve minutes. benches/README.md explains each figure. Other
 processes distort the figures, so their processor time is printed too.
 """
 

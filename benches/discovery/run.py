@@ -2,7 +2,7 @@
 """Measures how soon processes find each other without a running seed, beside Serf's agent.
 
 It needs the release build, and makes network namespaces.
-docs/internals/benchmarks.md has the method.
+benches/README.md has the method.
 """
 
 from __future__ import annotations

@@ -1,5 +1,5 @@
 // Measures owners, leaders and shared values beside ckit, hashicorp/raft, etcd and dskit, and
-// prints a Markdown table. docs/internals/benchmarks.md has the method.
+// prints a Markdown table. benches/README.md has the method.
 //
 //	jobs [--json FILE] [--etcd PROGRAM] [owners] [leader] [election] [shared]
 package main

@@ -4,7 +4,7 @@
     benches/saturation/run.py [LIBRARY...]
 
 Each LIBRARY is a build of libcluster_gossip.so; the default is that of target/release.
-docs/internals/benchmarks.md explains the loads and the figures.
+benches/README.md explains the loads and the figures.
 """
 
 from __future__ import annotations
