@@ -376,11 +376,22 @@ def test_presence_drops_the_users_of_a_crashed_member(open_node: Open) -> None:
     nodes = cluster_of(open_node, "a", "b")
     a, b = (run("presence", node) for node in nodes)
     assert a["online_users"]() == set()
-    a["publish_users"]({"ada", "bob"})
-    b["publish_users"]({"bob", "eve"})
+    for names, user in ((a, "ada"), (a, "bob"), (b, "bob"), (b, "eve")):
+        names["connect"](user, 1)
     until("all are online", lambda: a["online_users"]() == {"ada", "bob", "eve"})
     nodes[1].kill()
     until("eve is offline", lambda: a["online_users"]() == {"ada", "bob"})
+    assert [a["is_online"](user) for user in ("bob", "eve")] == [True, False]
+
+
+def test_presence_keeps_a_user_until_the_last_session_ends(open_node: Open) -> None:
+    names = run("presence", open_node("a"))
+    for user, session in (("ada", 1), ("ada", 2), ("ada:admin", 3)):
+        names["connect"](user, session)
+    names["disconnect"]("ada", 1)
+    assert names["is_online"]("ada")
+    names["disconnect"]("ada", 2)
+    assert not names["is_online"]("ada")
 
 
 def test_replicated_write_survives_a_crash_of_its_writer(open_node: Open) -> None:
