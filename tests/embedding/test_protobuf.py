@@ -6,6 +6,7 @@ the sum of all members' seconds for both keys, read as Duration and as Any.
 
 import contextlib
 import os
+import re
 import subprocess
 from pathlib import Path
 
@@ -14,7 +15,7 @@ import pytest
 from lab import Process
 from support.checkout import ROOT
 from support.ports import free_ports
-from support.waiting import until_equal
+from support.waiting import LIMIT_SECONDS, until_equal
 
 pytestmark = pytest.mark.slow
 
@@ -55,3 +56,12 @@ def test_every_member_reads_all_members_in_both_forms(tmp_path):
                 return (tmp_path / name).read_text().splitlines()[-1:]
 
             until_equal(f"the sums of {name}", last_line, ["8 8 8 8"])
+
+
+def test_program_of_the_python_guide_prints_both_messages():
+    guide = (ROOT / "bindings/python/README.md").read_text(encoding="utf-8")
+    (program,) = re.findall(r"(?s)```python file=latency.py\n(.*?)```", guide)
+    env = os.environ | {"CLUSTER_GOSSIP_ID": "a", "CLUSTER_GOSSIP_BIND": "127.0.0.1:0"}
+    command = [ROOT / "build/venv-embedding/bin/python", "-c", program]
+    output = subprocess.check_output(command, env=env, text=True, timeout=LIMIT_SECONDS)
+    assert output == "a answers in 2 s\nthe timeout is 30 s\n"
