@@ -161,21 +161,25 @@ impl Context {
 
     /// Sends a frame that is encoded already.
     pub(super) fn send_encoded(&mut self, to: Target, kind: u8, body: &[u8]) {
-        if let Some(steps) = self.silence.on_sent(self.now, to.address, kind) {
+        let caveat = self.caveat(to, kind);
+        let first = caveat.as_ref().map(|(kind, body)| (*kind, body.as_slice()));
+        self.send_after(to, first, (kind, body));
+    }
+
+    /// Sends an encoded frame in one packet with the frame `first`, which qualifies it.
+    pub(super) fn send_after(
+        &mut self,
+        to: Target,
+        first: Option<(u8, &[u8])>,
+        frame: (u8, &[u8]),
+    ) {
+        if let Some(steps) = self.silence.on_sent(self.now, to.address, frame.0) {
             self.sealer.guess_salt(steps);
         }
-        let caveat = self.caveat(to, kind);
+        let frames: &[_] = if let Some(first) = first { &[first, frame] } else { &[frame] };
         for form in self.forms(to) {
-            caveat.iter().for_each(|(first, flags)| self.trace_sent(to, *first, flags));
-            self.trace_sent(to, kind, body);
-            match &caveat {
-                Some((first, flags)) => self.outbox.frames(
-                    (to, form),
-                    &[(*first, flags), (kind, body)],
-                    &mut self.counters,
-                ),
-                None => self.outbox.frame((to, form), kind, body, &mut self.counters),
-            }
+            frames.iter().for_each(|(kind, body)| self.trace_sent(to, *kind, body));
+            self.outbox.frames((to, form), frames, &mut self.counters);
         }
     }
 

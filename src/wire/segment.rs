@@ -278,6 +278,11 @@ impl SegmentBuilder {
         self.count == 0
     }
 
+    /// Whether some number up to `to` has no entry.
+    pub(crate) fn omits_any(&self, to: u64) -> bool {
+        self.count < to - self.from
+    }
+
     /// The number of the last entry, or `from`.
     pub fn last(&self) -> u64 {
         self.last

@@ -69,6 +69,7 @@ impl Engine {
             Frame::Segment(_)
             | Frame::Part(_)
             | Frame::TransferBegin(..)
+            | Frame::LogEnd(..)
             | Frame::Buckets(_)
             | Frame::Deaths(_)
             | Frame::Orphans(_) => self.handle_member_frame(sender, frame, touched),

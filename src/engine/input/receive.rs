@@ -367,6 +367,7 @@ impl Engine {
             Frame::Vouch(vouch) => self.handle_vouch(life, vouch, touched),
             Frame::Busy(other) => self.sync.on_busy(cx, life, other),
             Frame::TransferBegin(owner, to) => self.sync.on_transfer_begin(cx, life, owner, to),
+            Frame::LogEnd(owner, end) => self.sync.on_log_end(cx, owner, end),
             Frame::Buckets(buckets) => self.sync.on_buckets(cx, life, &buckets),
             Frame::Refused(refused) => self.sync.on_refused(cx, &refused),
             Frame::Content(query) => self.sync.on_content(cx, life, query),

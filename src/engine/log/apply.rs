@@ -39,6 +39,8 @@ impl Log {
         let is_repair = head.reset && self.is_repairing();
         if is_repair || head.reset && self.held.watermark < head.floor {
             self.reset_step(segment);
+        } else if head.reset {
+            self.note_omissions(head.end);
         }
         // The sender knows the latest version of each key up to its floor. If everything that is
         // held here is below, the sender is right wherever the two differ.

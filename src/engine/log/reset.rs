@@ -5,6 +5,10 @@
 //! does not list are in doubt: their key is deleted, or has a later number. They are settled when
 //! all entries have arrived that could decide it. A repair is a reset of entries that are complete
 //! but differ from the owner's.
+//!
+//! That point can move. Suppose that A's reset skips key K, which now has the number 100, and that A
+//! rewrites K as 150 before B has received 100. The segment that covers 100 then omits K too. So it
+//! comes with A's last number (`LOG_END`), and B waits for 150 before it treats K as deleted.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound::{Excluded, Included};
@@ -110,6 +114,18 @@ impl Log {
         if let Some(reset) = &mut self.reset {
             reset.lacks_entries = true;
         }
+    }
+
+    /// Notes that the next segment omits keys that may have a number up to `end`. That matters until
+    /// the doubts of a reset are settled. A log without doubts notes it too, because it lacks those
+    /// keys, and may serve the reset of another member.
+    pub(crate) fn note_omissions(&mut self, end: u64) {
+        let doubts = match &mut self.reset {
+            Some(reset) => &mut reset.doubts,
+            None if self.held.watermark < self.doubts.end => &mut self.doubts,
+            None => return,
+        };
+        doubts.end = doubts.end.max(end);
     }
 
     /// Removes the entries in doubt: their keys have not arrived again.

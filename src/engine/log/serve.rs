@@ -9,7 +9,7 @@ use crate::engine::log::item::Item;
 use crate::model::{Held, LifeId};
 use crate::store::entries::entry::Entry;
 use crate::time::Time;
-use crate::wire::frame::{PART_HEAD, Part, kind};
+use crate::wire::frame::{Frame, PART_HEAD, Part, kind};
 use crate::wire::segment::{SegmentBuilder, WireEntry};
 
 /// State of the member that receives a segment.
@@ -47,7 +47,12 @@ pub(crate) struct Piece {
     pub is_whole: bool,
     /// Floor of the reset to which the piece belongs; 0 if there is none.
     pub reset_floor: u64,
+    /// Body of the `LOG_END` that must arrive with the piece, if any.
+    pub log_end: Option<Vec<u8>>,
 }
+
+/// Maximum size in bytes of a `LOG_END`, with its frame header.
+const LOG_END_MAX: usize = 2 + 8 + 10;
 
 impl Log {
     /// Checksum of the entries that are not deleted. `None` while logs cannot be compared: some
@@ -120,26 +125,37 @@ impl Log {
             if is_reset {
                 builder.set_end(self.end());
             }
+            let log_end =
+                |to, omits_any| self.log_end(owner, to).filter(|_| omits_any && !is_reset);
+            let first = from + 1;
             match self.fill(&mut builder, (from, to), room, &receiver, now) {
                 Filled::Up(to) => {
-                    let (kind, body) = (kind::SEGMENT, builder.finish(to));
-                    let (first, part_end, is_whole) = (from + 1, 0, true);
-                    return Some(Piece { kind, body, first, to, part_end, is_whole, reset_floor });
+                    let log_end = log_end(to, builder.omits_any(to));
+                    return Some(Piece {
+                        kind: kind::SEGMENT,
+                        body: builder.finish(to),
+                        first,
+                        to,
+                        part_end: 0,
+                        is_whole: true,
+                        reset_floor,
+                        log_end,
+                    });
                 }
                 Filled::TooLarge(seq) => {
                     let sent = if part.0 == seq { part.1 } else { 0 };
                     if let Some((body, part_end, is_whole)) =
                         self.cut(builder, (seq, sent), room, now)
                     {
-                        let (kind, first, to) = (kind::PART, from + 1, seq);
                         return Some(Piece {
-                            kind,
+                            kind: kind::PART,
                             body,
                             first,
-                            to,
+                            to: seq,
                             part_end,
                             is_whole,
                             reset_floor,
+                            log_end: log_end(seq, seq > first),
                         });
                     }
                     if is_reset {
@@ -151,6 +167,16 @@ impl Log {
                 Filled::StubFirst(seq) => after = seq,
             }
         }
+    }
+
+    /// The `LOG_END` for a piece that ends at `to`. Without a floor, no receiver has had a reset.
+    fn log_end(&self, owner: LifeId, to: u64) -> Option<Vec<u8>> {
+        (self.floor > 0 && to < self.end()).then(|| Frame::LogEnd(owner, self.end()).encode())
+    }
+
+    /// The room for a piece that shares `room` bytes with its `LOG_END`.
+    pub(crate) fn room_beside_log_end(&self, room: usize) -> usize {
+        if self.floor > 0 { room.saturating_sub(LOG_END_MAX) } else { room }
     }
 
     /// Encodes the next part of an entry's value, of which `sent` bytes were sent. Returns the
@@ -237,6 +263,7 @@ impl Log {
             (self.held.clone(), self.floor, self.serve_after.max(from));
         let mut copy =
             Log { held, floor, serve_after, stubs: self.stubs.clone(), ..Log::default() };
+        copy.doubts.end = self.doubts.end;
         let items = self.items.range((Excluded(from), Included(self.held.end())));
         for (seq, item) in items.filter(|(seq, _)| !self.doubts.seqs.contains(seq)) {
             if let Item::Entry(entry) = item {

@@ -4,8 +4,8 @@
 //! The room knows which entries were requested ([`requests`], [`gaps`]) and which are under way
 //! ([`send`]). What each peer holds is part of the table of members. The room may call those below
 //! it, the logs included.
-//! Frames: `STATEMENT`, `SEGMENT`, `PART`, `TRANSFER_BEGIN`, `BUSY`, `BUCKETS`, `CONTENT`,
-//! `CONTENT_ROWS`, `REFUSED`, `ORPHANS`.
+//! Frames: `STATEMENT`, `SEGMENT`, `PART`, `LOG_END`, `TRANSFER_BEGIN`, `BUSY`, `BUCKETS`,
+//! `CONTENT`, `CONTENT_ROWS`, `REFUSED`, `ORPHANS`.
 
 mod apply;
 pub(in crate::engine) mod catch_up;
@@ -203,6 +203,14 @@ impl Sync {
             recent.brake = Default::default();
         }
         self.uploads.send_missing(cx, peer, owners);
+    }
+
+    /// Handles `LOG_END`.
+    pub(super) fn on_log_end(&self, cx: &mut Context, owner: LifeId, end: u64) {
+        let log = cx.members.get_mut(owner).and_then(|member| member.log.get_mut());
+        if let Some(log) = log.filter(|log| log.is_plausible(end)) {
+            log.note_omissions(end);
+        }
     }
 
     /// Handles `TRANSFER_BEGIN`.

@@ -12,7 +12,7 @@ use crate::engine::sync::send::{STREAM_TIMEOUT, Stream, new_flight};
 use crate::model::{Held, JoinStage, LifeId};
 use crate::time::Time;
 use crate::wire::compress::compress_frame;
-use crate::wire::frame::{Announcement, Frame};
+use crate::wire::frame::{Announcement, Frame, kind};
 
 /// The pieces of one rumor, which are encoded and compressed once for all of its receivers.
 #[derive(Debug, Default)]
@@ -118,6 +118,9 @@ pub(in crate::engine) fn push(
     let body = &announcement.encode();
     let mut frames = vec![PreparedFrame { kind: announcement.kind(), body, compressed: None }];
     for EncodedPiece { piece, compressed } in pieces {
+        if let Some(body) = &piece.log_end {
+            frames.push(PreparedFrame { kind: kind::LOG_END, body, compressed: None });
+        }
         let compressed = compressed.as_deref();
         frames.push(PreparedFrame { kind: piece.kind, body: &piece.body, compressed });
         cx.send_prepared(to, &frames);

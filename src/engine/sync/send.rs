@@ -20,7 +20,7 @@ use crate::engine::pace::timeouts::{REQUEST_MIN, Wait};
 use crate::engine::sync::passes::Passes;
 use crate::model::{Held, LifeId};
 use crate::time::Time;
-use crate::wire::frame::Frame;
+use crate::wire::frame::{Frame, kind};
 use crate::wire::segment::SEGMENT_MAX;
 
 /// Maximum bytes sent to one peer at once as datagrams. They have no congestion control, so it is
@@ -120,6 +120,7 @@ impl Stream {
     fn add(&mut self, cx: &mut Context, piece: Piece) {
         self.window = self.window.saturating_sub(piece.body.len());
         self.bytes += piece.body.len();
+        self.frames.extend(piece.log_end.map(|body| (kind::LOG_END, body)));
         self.frames.push((piece.kind, piece.body));
         if self.bytes >= self.message / 2 || self.frames.len() >= cx.settings.gossip_max_send {
             self.flush(cx);
@@ -341,7 +342,8 @@ fn send_datagrams(cx: &mut Context, source: Source<'_>, to: Target, bytes_max: u
     let limit = cx.outbox.limit_to(peer);
     // On a path of a medium size, those of up to half the limit may arrive.
     let large = smaller(limit).max(limit / 2);
-    let room = cx.outbox.room_to(peer);
+    let Some(log) = cx.members.get(owner).map(|member| &member.log) else { return 0 };
+    let room = log.room_beside_log_end(cx.outbox.room_to(peer));
     // A frame that fits no datagram would go on a stream.
     let cuts = cx.outbox.paths.lacks_streams(peer);
     let (mut bytes, mut skipped) = (0, 0);
@@ -377,7 +379,8 @@ fn send_datagrams(cx: &mut Context, source: Source<'_>, to: Target, bytes_max: u
         }
         bytes += sent.bytes;
         cx.counters.segments_sent += 1;
-        cx.send_encoded(to, piece.kind, &piece.body);
+        let log_end = piece.log_end.as_deref().map(|body| (kind::LOG_END, body));
+        cx.send_after(to, log_end, (piece.kind, &piece.body));
         // Datagrams overtake each other. A receiver collects the parts of one value at a time.
         if sent.part_end > 0 && piece.is_whole {
             break;

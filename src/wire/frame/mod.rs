@@ -130,6 +130,7 @@ frames! {
     52 FRAGMENT "fragment" "A part of a frame that is too large for one datagram.",
     53 FRAGMENT_NACK "fragment_nack" "Lists the missing fragments of a frame.",
     54 DELEGATIONS "delegations" "Names the voters that cast the votes of leaving voters.",
+    55 LOG_END "log_end" "The entries that follow omit keys that may have a later number.",
     63 DEATHS "deaths" "Records of members that died before the receiver joined.",
 }
 
@@ -184,6 +185,8 @@ pub enum Frame<'a> {
     /// See [`kind::TRANSFER_BEGIN`]: the owner, and the last number that is under way; 0 if the
     /// entries come as datagrams after all.
     TransferBegin(LifeId, u64),
+    /// See [`kind::LOG_END`]: the owner, and the highest number that such a key may have.
+    LogEnd(LifeId, u64),
     /// See [`kind::PROVE`]: the token.
     Prove(u64),
     /// See [`kind::PROOF`]: the token.
@@ -282,6 +285,7 @@ impl<'a> Frame<'a> {
             kind::CONTENT_ROWS => Frame::ContentRows(ContentRows::read(r)?),
             kind::PADDING => Frame::Padding(body.len()),
             kind::TRANSFER_BEGIN => Frame::TransferBegin(r.life()?, r.varint()?),
+            kind::LOG_END => Frame::LogEnd(r.life()?, r.varint()?),
             kind::PROVE => Frame::Prove(r.u64()?),
             kind::PROOF => Frame::Proof(r.u64()?),
             kind::OBSERVE => Frame::Observe(Observe::read(r)?),
@@ -343,6 +347,7 @@ impl<'a> Frame<'a> {
             Frame::ContentRows(_) => kind::CONTENT_ROWS,
             Frame::Padding(_) => kind::PADDING,
             Frame::TransferBegin(..) => kind::TRANSFER_BEGIN,
+            Frame::LogEnd(..) => kind::LOG_END,
             Frame::Prove(_) => kind::PROVE,
             Frame::Proof(_) => kind::PROOF,
             Frame::Part(_) => kind::PART,
@@ -413,7 +418,7 @@ impl<'a> Frame<'a> {
             Frame::Content(query) => query.put(&mut out),
             Frame::ContentRows(rows) => rows.put(&mut out),
             Frame::Padding(size) => out.resize(*size, 0),
-            Frame::TransferBegin(owner, to) => {
+            Frame::TransferBegin(owner, to) | Frame::LogEnd(owner, to) => {
                 out.extend_from_slice(&owner.to_le_bytes());
                 out.put_varint(*to);
             }

@@ -302,6 +302,7 @@ fn frame() -> impl Strategy<Value = Frame<'static>> {
         }),
         (0usize..50).prop_map(Frame::Padding),
         any::<(u64, u64)>().prop_map(|(owner, to)| Frame::TransferBegin(LifeId(owner), to)),
+        any::<(u64, u64)>().prop_map(|(owner, end)| Frame::LogEnd(LifeId(owner), end)),
         any::<u64>().prop_map(Frame::Prove),
         any::<u64>().prop_map(Frame::Proof),
         (any::<u64>(), any::<bool>(), record()).prop_map(|(token, is_handed_on, record)| {

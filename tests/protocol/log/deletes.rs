@@ -1,5 +1,6 @@
 //! Deletes, expiry, and resets after tombstones were collected.
 
+use cluster_gossip::store::SetRequest;
 use cluster_gossip::time::Time;
 use cluster_gossip::wire::segment::SegmentHead;
 use gossip_sim::checks;
@@ -225,4 +226,51 @@ fn late_copy_does_not_restore_an_entry_whose_tombstone_was_collected() {
     Forger::member(&world, 2).send(&mut world, 1, &[segment(head, &[(seq, "gone", b"v")])]);
     world.run(10 * MS);
     assert!(world.nodes[1].store.entry("gone", owner).is_none());
+}
+
+/// Members fall behind the floor of an owner that then rewrites its keys faster than they receive
+/// them. They must drop the deleted key meanwhile, and no other.
+#[test]
+fn reset_under_overload_deletes_only_deleted_keys() {
+    const KEYS: usize = 1_000;
+    // Several times the size of a reset's message.
+    let values: Vec<_> = (0..KEYS).map(|n| noise(n, 4_000)).collect();
+    for seed in seeds(4) {
+        let network = Network { bandwidth: 4e6, shared: true, ..Network::default() };
+        let mut world = World::new(seed, network);
+        (world.events, world.base.tombstone_grace) = (0, 300 * MS);
+        cluster(&mut world, 2 + seed as usize % 4);
+        let (writer, owner) = (world.nodes[0].store.clone(), world.nodes[0].nonce);
+        let write = |world: &mut World, n: usize| {
+            let (key, value) = (format!("key{}", n % KEYS), &values[n % KEYS]);
+            writer.set(world.now, &key, SetRequest::bytes(value)).unwrap();
+        };
+        (0..KEYS).for_each(|n| write(&mut world, n));
+        world.set(0, "deleted", b"v", None);
+        world.run(10 * SECOND);
+        converge(&mut world, seed, 60 * SECOND);
+        let readers = 1..world.nodes.len();
+        readers.clone().for_each(|reader| world.cuts.one_way(0, reader));
+        world.delete(0, "deleted");
+        let is_collected = |_: &World| writer.entry("deleted", owner).is_none();
+        assert!(world.run_until(2 * SECOND, 10 * MS, is_collected), "seed {seed}");
+        (0..KEYS).for_each(|n| write(&mut world, n));
+        readers.clone().for_each(|reader| world.slow(reader, MS / 2));
+        world.heal();
+        for turn in 0..1_000 {
+            (turn * 50..(turn + 1) * 50).for_each(|n| write(&mut world, n));
+            world.set(0, "turn", b"v", None);
+            world.run(10 * MS);
+            for reader in readers.clone() {
+                let store = &world.nodes[reader].store;
+                let mut sample = (turn % 50..KEYS).step_by(50).map(|n| format!("key{n}"));
+                let lost = sample.find(|key| store.entry(key, owner).is_none());
+                assert_eq!(lost, None, "seed {seed}: member {reader} in turn {turn}");
+            }
+        }
+        assert!(world.sum("resets_received") > 0, "seed {seed}: nobody fell behind the floor");
+        for reader in readers {
+            assert!(!has(&world, reader, "m0", "deleted"), "seed {seed}: member {reader}");
+        }
+    }
 }

@@ -213,6 +213,7 @@ impl Script<'_> {
                 Frame::ContentRows(ContentRows { is_answer: self.flag(), rows: self.list(row) })
             }
             kind::TRANSFER_BEGIN => Frame::TransferBegin(self.life(), self.number()),
+            kind::LOG_END => Frame::LogEnd(self.life(), self.number()),
             other => return self.member_frame(other),
         })
     }
