@@ -25,6 +25,8 @@ macro_rules! settings {
             $($($(#[doc = $doc])+ pub $name: $type,)+)+
             /// See [`Config::follow_seal`]. Only the CLI needs this, so it has no row.
             pub follows_seal: bool,
+            /// See [`Config::visitor`]. Only the CLI needs this, so it has no row.
+            pub is_visitor: bool,
             /// The user has set `bind`, even if to its default.
             pub is_bind_explicit: bool,
             /// The user has set `message_grace`, even if to its default.
@@ -45,6 +47,7 @@ macro_rules! settings {
                     $name: $form$(($argument))?.read($bounds, $default).expect("a valid default"),
                 )+)+
                     follows_seal: false,
+                    is_visitor: false,
                     is_bind_explicit: false,
                     is_message_grace_explicit: false,
                     is_require_peer_explicit: false,

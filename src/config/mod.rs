@@ -145,6 +145,14 @@ impl Config {
         self
     }
 
+    /// Lets a node without a secret join another user's cluster, if that cluster admits it. For the
+    /// CLI.
+    #[doc(hidden)]
+    pub fn visitor(mut self) -> Config {
+        self.settings.is_visitor = true;
+        self
+    }
+
     /// Treats the current `bind` as a default. For the CLI, which chooses its own default ports.
     #[doc(hidden)]
     pub fn imply_bind(mut self) -> Config {

@@ -42,7 +42,7 @@ impl Settings {
     }
 
     /// Whether `secret` or `secret_file` is set.
-    pub(super) fn has_secret(&self) -> bool {
+    pub(crate) fn has_secret(&self) -> bool {
         !self.secret.is_empty() || !self.secret_file.is_empty()
     }
 

@@ -467,8 +467,7 @@ impl Store {
 
     /// Notes that the node is synced, and reports it if it was not.
     pub fn set_synced(&self) {
-        self.finish_shared_startup();
-        if self.hub.set_synced(true) {
+        if self.sync_shared() {
             self.hub.synced();
             self.on_synced_changed();
         }

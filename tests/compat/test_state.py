@@ -90,3 +90,15 @@ def test_key_that_is_deleted_during_a_rollback_stays_deleted():
         assert [member.ask("values()") for member in hosts.members.values()] == [{"kept": 1}] * 3
         hosts.restart_all(TODAY)
         assert [member.ask("values()") for member in hosts.members.values()] == [{"kept": 1}] * 3
+
+
+@pytest.mark.usefixtures("history")
+def test_reload_on_loopback_without_a_secret_keeps_the_values():
+    with Network(1) as network:
+        hosts = Hosts(network, None)
+        hosts.settings = {}
+        hosts.restart_all(build())
+        hosts.ask("node.share('flag', 1)")
+        hosts.roll_out(TODAY, overlaps=True)
+        hosts.restart_all(TODAY)
+        hosts.wait_for({"flag": 1})

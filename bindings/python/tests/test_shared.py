@@ -81,29 +81,18 @@ def test_wrong_arguments_change_nothing(open_node: Open) -> None:
     assert not node.shared_entries()
 
 
-@pytest.mark.slow
-def test_only_a_value_that_is_not_read_again_after_the_sync_causes_a_warning(
-    node: Node, open_node: Open
-) -> None:
+def test_callback_of_a_joining_node_can_read_its_value(node: Node, open_node: Open) -> None:
     node.wait_synced(PATIENCE)
     node.share("flags/a", True)
-    node.share("flags/b", True)
     reads: queue.Queue[bool] = queue.Queue()
-    for _ in range(50):
-        # The callbacks race with the sync, and nearly always win.
+    for _ in range(20):
+        # The view races with the sync, and nearly always wins.
         late = open_node(node)
-        warnings = late.changes(kinds=Kind.WARNING)
-        view = late.view_shared(
+        with late.view_shared(
             "flags/", added=lambda row, late=late: reads.put(late.shared_value(row.key, False))
-        )
-        if [reads.get(timeout=PATIENCE), reads.get(timeout=PATIENCE)] == [False, False]:
-            break
+        ):
+            assert reads.get(timeout=PATIENCE)
         late.close()
-    with view, warnings:
-        late.wait_synced(PATIENCE)
-        assert late.shared_value("flags/a", False)
-        (warning,) = warnings.take(timeout=PATIENCE)
-    assert '"flags/b" was read only before' in warning.text
 
 
 def test_shared_value_reads_an_enum(node: Node) -> None:

@@ -83,7 +83,7 @@ pub fn adopt_plaintext(config: Config, access: &Access) -> Outcome<Config> {
     if !is_local || config.get("seeds")?.is_empty() {
         return Ok(config);
     }
-    let mut visitor = Config::new().observer(true);
+    let mut visitor = Config::new().observer(true).visitor();
     for name in ["cluster", "seeds"] {
         visitor.set(name, &config.get(name)?)?;
     }

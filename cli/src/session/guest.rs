@@ -40,7 +40,7 @@ pub struct Guest {
 /// The settings of file and variables without the service's identity, and over them the options.
 pub fn read(access: &Access) -> Outcome<Guest> {
     let (mut spare, mut unused_bind) = (None, None);
-    let mut config = sources::read_leniently(access, &IDENTITY)?;
+    let mut config = sources::read_leniently(access, &IDENTITY)?.visitor();
     let given_bind = config.is_given("bind").then(|| config.get("bind")).transpose()?;
     if let Some(bind) = &given_bind {
         config.set("bind", &with_any_port(bind))?;

@@ -100,7 +100,7 @@ fn first_stranger(
     if silent.is_empty() {
         return Ok(None);
     }
-    let mut config = Config::new().observer(true).cluster(name);
+    let mut config = Config::new().observer(true).visitor().cluster(name);
     config.set("seeds", seeds)?;
     let observer = Node::open(&config)?;
     // With an incomplete member list, the command refuses, which is the safe outcome.

@@ -22,6 +22,9 @@ pub fn explain(node: &Node, found: Option<&str>, spare: Option<&str>) -> Result<
     // A line begins with "seed ADDRESS".
     seeds.retain(|line| line.split(' ').nth(1).map(|seed| seed.trim_end_matches(':')) != spare);
     let seeds = seeds.join("\n");
+    if let Some(refusal) = node.user_refusal()?.filter(|_| found.is_none()) {
+        return Ok(refusal);
+    }
     let has_keys = !node.setting("keys")?.is_empty();
     Ok(match found {
         Some(found) if found != name => {

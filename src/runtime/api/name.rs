@@ -13,6 +13,7 @@ use crate::model::{Family, LifeId};
 use crate::runtime::host::blocking::{Job, Outcome};
 use crate::runtime::host::{clock, fork};
 use crate::runtime::net::seeds::Finder;
+use crate::runtime::net::users;
 use crate::wire::frame::{Frame, kind};
 use crate::wire::packet::{self, ANY_CLUSTER, Head};
 
@@ -81,10 +82,13 @@ pub fn cluster_names(address: &str, timeout: Duration) -> Result<BTreeSet<String
 }
 
 impl Config {
-    /// The addresses at which [`cluster_names`] asks. For the CLI.
+    /// The addresses at which [`cluster_names`] asks, except those of nodes that refuse this user.
+    /// For the CLI.
     #[doc(hidden)]
     pub fn seed_addresses(seed: &str) -> Result<Vec<SocketAddr>> {
-        addresses(seed).map_err(|why| Error::new(Status::InvalidArgument, why))
+        let mut all = addresses(seed).map_err(|why| Error::new(Status::InvalidArgument, why))?;
+        all.retain(|address| !users::refuses_this_process(*address));
+        Ok(all)
     }
 }
 

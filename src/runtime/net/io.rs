@@ -8,6 +8,7 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
+use socket2::Protocol;
 use tokio::sync::{mpsc, watch};
 use tokio::time;
 
@@ -25,6 +26,7 @@ use crate::runtime::net::stats::Stats;
 use crate::runtime::net::stream::{Greeted, Uploads, greet, reach};
 use crate::runtime::net::tasks::Tasks;
 use crate::runtime::net::udp::Udp;
+use crate::runtime::net::users::Users;
 use crate::runtime::net::{other_port, port_label, refusal};
 use crate::wire::packet;
 
@@ -59,6 +61,7 @@ pub(crate) struct Net {
     /// What the state file should hold.
     pub remembered: watch::Sender<Option<Remembered>>,
     pub sidecar: Arc<Sidecar>,
+    pub users: Arc<Users>,
     /// Whether a connection that a firewall rejects is reported as silent instead of refused.
     pub verifies_refusals: bool,
     /// Results that were known at once. The engine gets them after the drain.
@@ -86,6 +89,9 @@ impl Io for Net {
             let error = self.udp.addresses().refusal();
             return self.failed(to, Path::Datagram, SendFailure::NoConnection, error);
         };
+        if !self.users.may_send(Protocol::UDP, to, bytes) {
+            return;
+        }
         match self.udp.send(bytes, address) {
             Ok(_) => {
                 self.stats.udp_sent_packets.one();
@@ -109,6 +115,9 @@ impl Io for Net {
     }
 
     fn datagram_from_other_port(&mut self, to: SocketAddr, bytes: &[u8]) {
+        if !self.users.may_send(Protocol::UDP, to, bytes) {
+            return;
+        }
         let (local, to) = (self.udp.local().ok(), self.udp.addresses().map(to));
         match local.zip(to).map(|(local, to)| other_port::send(local, to, bytes)) {
             Some(Ok(_)) => {
@@ -120,6 +129,10 @@ impl Io for Net {
     }
 
     fn stream(&mut self, to: SocketAddr, bytes: Vec<u8>, datagram_max: usize) {
+        if !self.users.may_send(Protocol::TCP, to, &bytes) {
+            let error = "the port belongs to another user".to_owned();
+            return self.failed(to, Path::Stream, SendFailure::NoConnection, error);
+        }
         if let Err((why, error)) = self.uploads.offer(&self.tasks, to, bytes, datagram_max) {
             self.failed(to, Path::Stream, why, error);
         }
@@ -214,7 +227,7 @@ impl Io for Net {
         };
         self.stats.tcp_probes.one();
         let (inbox, sidecar) = (self.inbox.clone(), self.sidecar.clone());
-        let verifies_refusals = self.verifies_refusals;
+        let (verifies_refusals, users) = (self.verifies_refusals, self.users.clone());
         self.tasks.spawn(async move {
             // An error means that the node has ended.
             let report = async |input| _ = inbox.send(input).await;
@@ -243,7 +256,9 @@ impl Io for Net {
             }
             // A paused node cannot close the connection itself. Members are not judged by a label.
             let to_anyone = packet::head_of(&greeting).filter(|head| head.target == LifeId::NONE);
-            if to_anyone.is_some_and(|head| port_label::is_of_other_cluster(to, head.cluster)) {
+            if users.is_apart(to, &greeting)
+                || to_anyone.is_some_and(|head| port_label::is_of_other_cluster(to, head.cluster))
+            {
                 return report(connected(Reached::Other)).await;
             }
             let timeout = timeout.clamp(GREETING_TIMEOUT_MIN, GREETING_TIMEOUT_MAX);

@@ -24,9 +24,11 @@ pub(crate) mod resolve;
 pub(crate) mod seeds;
 pub(crate) mod sidecar;
 pub(crate) mod socket;
+mod socket_owner;
 pub(crate) mod stats;
 pub(crate) mod stream;
 pub(crate) mod tasks;
 pub(crate) mod udp;
+pub(crate) mod users;
 #[cfg(windows)]
 mod windows;

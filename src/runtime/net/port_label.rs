@@ -4,6 +4,8 @@
 //! So a node binds Unix sockets whose names say "this port has a label" and "this port belongs to
 //! this cluster". They carry no data. The kernel confirms a name without waking its owner, and
 //! releases it when the owner ends. A port without a label may belong to any cluster.
+//!
+//! One more name marks the port of a [private](super::users) node.
 
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
@@ -18,6 +20,8 @@ use crate::runtime::host::interfaces;
 /// Linux has abstract names, which need no file and have the scope of ports: a network namespace.
 const HAS_ABSTRACT_NAMES: bool = cfg!(target_os = "linux");
 
+const PRIVATE: &str = "private";
+
 /// The label of this node's port. It lasts until it is dropped.
 #[derive(Debug)]
 pub(crate) struct PortLabel {
@@ -28,10 +32,20 @@ impl PortLabel {
     /// Labels the address that this node has bound with the tags of its cluster names. Fails on
     /// Windows, which has no Unix datagram sockets.
     pub(crate) fn new(bound: SocketAddr, clusters: impl Iterator<Item = u32>) -> io::Result<Self> {
-        let mut sockets = Vec::new();
         // The name without a cluster comes last and goes first, so a partial label is never read.
-        for cluster in clusters.map(Some).chain([None]) {
-            let name = name(bound.ip(), bound.port(), cluster);
+        let topics = clusters.map(|tag| tag.to_string()).chain([String::new()]);
+        PortLabel::with_topics(bound, topics)
+    }
+
+    /// Marks the address of a private node.
+    pub(crate) fn private(bound: SocketAddr) -> io::Result<Self> {
+        PortLabel::with_topics(bound, [PRIVATE.to_owned()].into_iter())
+    }
+
+    fn with_topics(bound: SocketAddr, topics: impl Iterator<Item = String>) -> io::Result<Self> {
+        let mut sockets = Vec::new();
+        for topic in topics {
+            let name = name(bound.ip(), bound.port(), &topic);
             let (guard, socket) = fork::guarded(new_socket)?;
             if !HAS_ABSTRACT_NAMES {
                 // This node has the port, so the file is a former owner's.
@@ -47,15 +61,24 @@ impl PortLabel {
 /// Whether `address` is on this host, and its label lacks the cluster with this tag.
 pub(super) fn is_of_other_cluster(address: SocketAddr, cluster: u32) -> bool {
     let is_foreign = |ip| {
-        let connect = |tag| new_socket()?.connect(&SockAddr::unix(name(ip, address.port(), tag))?);
+        let connect = |topic: &str| connect(ip, address.port(), topic);
         let is_unbound = |error: io::Error| {
             matches!(error.kind(), io::ErrorKind::ConnectionRefused | io::ErrorKind::NotFound)
         };
-        connect(None).is_ok() && connect(Some(cluster)).is_err_and(is_unbound)
+        connect("").is_ok() && connect(&cluster.to_string()).is_err_and(is_unbound)
     };
     let ip = address.ip();
     let is_local = || ip.is_loopback() || interfaces::addresses().iter().any(|own| own.ip == ip);
     is_foreign(ip) || is_foreign(Ipv4Addr::UNSPECIFIED.into()) && is_local()
+}
+
+/// Whether a private node of this host is at `address`.
+pub(super) fn is_private(address: SocketAddr) -> bool {
+    connect(address.ip(), address.port(), PRIVATE).is_ok()
+}
+
+fn connect(ip: IpAddr, port: u16, topic: &str) -> io::Result<()> {
+    new_socket()?.connect(&SockAddr::unix(name(ip, port, topic))?)
 }
 
 fn new_socket() -> io::Result<Socket> {
@@ -63,10 +86,9 @@ fn new_socket() -> io::Result<Socket> {
 }
 
 /// Other releases read these names. They are hashed because a socket's path is about 100 bytes.
-fn name(ip: IpAddr, port: u16, cluster: Option<u32>) -> PathBuf {
+fn name(ip: IpAddr, port: u16, topic: &str) -> PathBuf {
     let host = if ip.is_unspecified() { String::new() } else { ip.to_string() };
-    let cluster = cluster.map_or_else(String::new, |tag| tag.to_string());
-    let hash = xxh3_64(format!("{host}/{cluster}").as_bytes());
+    let hash = xxh3_64(format!("{host}/{topic}").as_bytes());
     let name = format!("cluster-gossip-{port}-{hash:016x}");
     if HAS_ABSTRACT_NAMES { format!("\0{name}").into() } else { std::env::temp_dir().join(name) }
 }

@@ -33,6 +33,8 @@ counters! {
     pub(crate) struct Stats(Count, Count::get);
     own {
         resolve_errors: "Names that could not be resolved.",
+        dropped_other_user: "Datagrams and connections that were refused because they came from \
+            another user's process.",
     }
     // The engine's families of datagrams, messages and connects count the same.
     flat_only {

@@ -215,6 +215,9 @@ impl Driver {
                 return true;
             }
             match self.udp.try_receive(buffer) {
+                Ok((n, from)) if !core.net.users.accepts_datagram(from, &buffer[..n]) => {
+                    stats.dropped_other_user.one();
+                }
                 Ok((n, from)) => {
                     stats.udp_received_packets.one();
                     stats.udp_received_bytes.add(n);

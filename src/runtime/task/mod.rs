@@ -6,10 +6,10 @@
 
 pub(crate) mod dispatcher;
 pub(crate) mod driver;
-mod early_reads;
 pub(crate) mod keys_file;
 pub(crate) mod node_core;
 pub(crate) mod open;
+mod other_user;
 mod plaintext;
 mod secret_file;
 pub(crate) mod shared_file;

@@ -215,16 +215,6 @@ impl Hub {
         });
     }
 
-    /// Whether a subscription gets the changes of this shared value.
-    pub(in crate::store) fn watches_shared(&self, version: &Entry) -> bool {
-        let key = version.key_bytes();
-        let mut is_watched = false;
-        self.registry.table.read().each_of_key("", key, |sub| {
-            is_watched |= sub.filter.is_shared() && sub.wants_key(key);
-        });
-        is_watched
-    }
-
     /// Offers `OWNERS` to the subscriptions whose tag `is_concerned`.
     pub(in crate::store) fn owners(&self, is_concerned: impl Fn(Option<&str>) -> bool) {
         let note = || Note { kind: kind::OWNERS, ..Note::default() };

@@ -10,7 +10,6 @@
 
 mod carrying;
 mod draft;
-mod early_reads;
 pub mod index;
 pub(crate) mod mark;
 pub(crate) mod recovery;
@@ -45,7 +44,6 @@ pub(super) struct Shared {
     pub(super) index: RwLock<Index>,
     changes: Mutex<Changes>,
     startup: startup::Startup,
-    early_reads: early_reads::EarlyReads,
     saving: saving::Saving,
     recovery: recovery::Recovery,
 }

@@ -1,7 +1,8 @@
-//! Shared values before the first sync: restored values stay hidden, and defaults wait.
+//! Shared values before the first sync: values stay hidden, and defaults wait.
 //!
 //! Either may be outdated. Node A restores `limit=10` while the running node B has `limit=20`.
-//! Subscribers on A must see only 20.
+//! Subscribers on A must see only 20. Reads fail until the sync too, so an earlier callback that
+//! reads the key would get its default, and would not be called again.
 //!
 //! A node remembers its defaults, and writes one again when the value that has replaced it expires.
 
@@ -25,14 +26,12 @@ pub(super) struct Startup {
     /// The first sync has happened.
     is_finished: AtomicBool,
     has_restored: AtomicBool,
-    is_hiding: AtomicBool,
 }
 
 impl Startup {
     /// Notes that versions come from a file.
     pub(super) fn note_restored(&self) {
         self.has_restored.store(true, Ordering::Relaxed);
-        self.is_hiding.store(!self.is_finished.load(Ordering::Relaxed), Ordering::Relaxed);
     }
 }
 
@@ -54,7 +53,7 @@ impl Store {
 
     /// Whether subscriptions get no shared values yet. The caller holds the lock of the index.
     pub(in crate::store) fn is_hiding_shared(&self) -> bool {
-        self.shared.startup.is_hiding.load(Ordering::Relaxed)
+        self.is_starting()
     }
 
     /// Writes a value that loses to every real write or deletion, unless the key has a value or was
@@ -153,18 +152,19 @@ impl Store {
         self.replace_expiry(index, now, winner, &default).is_ok_and(|seq| seq.is_some())
     }
 
-    /// At the first sync, shows the restored values to subscriptions and writes the defaults.
-    pub(in crate::store) fn finish_shared_startup(&self) {
+    /// Marks the node as synced, and returns whether it was not. At the first sync, also shows the
+    /// values to subscriptions and writes the defaults.
+    pub(in crate::store) fn sync_shared(&self) -> bool {
+        // Under the lock, so that a callback can read the values, and a reader finds the defaults.
         let mut index = self.shared.index.write();
-        if self.shared.startup.is_finished.swap(true, Ordering::Relaxed) {
-            return;
+        let has_changed = self.hub.set_synced(true);
+        if self.shared.startup.is_finished.swap(true, Ordering::SeqCst) {
+            return has_changed;
         }
         let defaults: Vec<Entry> =
             self.shared.startup.defaults.lock().find("", true).cloned().collect();
-        if self.shared.startup.is_hiding.swap(false, Ordering::Relaxed) {
-            let values = index.find("", true).filter(|version| !version.head().deleted);
-            values.for_each(|version| self.hub.shared(version, None));
-        }
+        let values = index.find("", true).filter(|version| !version.head().deleted);
+        values.for_each(|version| self.hub.shared(version, None));
         let failures = defaults.iter().map(|one| self.put_default(&mut index, one));
         let failures: Vec<Error> = failures.filter_map(Result::err).collect();
         drop(index);
@@ -172,5 +172,6 @@ impl Store {
             let text = format!("{} shared defaults were not written: {first}", failures.len());
             self.warn_shared("shared", first.status(), &text);
         }
+        has_changed
     }
 }

@@ -65,6 +65,13 @@ impl Node {
         self.open_shared()?.with_engine(|engine, now| engine.seed_results(now))
     }
 
+    /// Why another user's process at a seed and this node stay apart. For the CLI.
+    #[doc(hidden)]
+    pub fn user_refusal(&self) -> Result<Option<String>> {
+        let core = self.open_shared()?.core.lock();
+        Ok(core.as_ref().and_then(|core| Some(core.net.users.refusal.borrow().clone()?.text)))
+    }
+
     /// Value of a setting as text. For `id`, `name`, `bind`, `advertise` and `max_state_size` the
     /// value that the node has chosen.
     ///

@@ -164,16 +164,7 @@ impl Node {
 
     /// The application's read of one shared value, or of all with a prefix.
     pub(crate) fn read_shared(&self, key: &str, is_prefix: bool) -> Result<Vec<EntryView>> {
-        let (store, now) = (self.current_store(false)?, clock::now());
-        let found = store.get_shared(now, key, is_prefix);
-        match &found {
-            Ok(_) => store.note_synced_read(key, is_prefix),
-            Err(error) if error.status() == Status::NotReady => {
-                store.note_early_read(now, key, is_prefix);
-            }
-            Err(_) => {}
-        }
-        found
+        self.current_store(false)?.get_shared(clock::now(), key, is_prefix)
     }
 
     /// Reads a shared value, such as a feature flag. Returns `default` if the key has no value, or

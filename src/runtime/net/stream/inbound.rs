@@ -56,6 +56,8 @@ pub(crate) struct Host {
     pub is_member: Box<dyn Fn(LifeId) -> bool + Send + Sync>,
     /// Whether a message that begins with these bytes and has this size may be received further.
     pub is_admissible: Box<IsAdmissible>,
+    /// Whether a connection from the first address to the second one is of an accepted user.
+    pub is_of_accepted_user: Box<dyn Fn(SocketAddr, SocketAddr) -> bool + Send + Sync>,
 }
 
 /// Gets the begin of a message and its size.
@@ -94,6 +96,11 @@ impl Inbound {
             match listener.accept().await {
                 Ok((stream, from)) => {
                     let from = plain(from);
+                    let is_accepted = |at| (self.host.is_of_accepted_user)(from, plain(at));
+                    if !stream.local_addr().is_ok_and(is_accepted) {
+                        self.stats.dropped_other_user.one();
+                        continue;
+                    }
                     let Some(visit) = self.visitors.admit(Instant::now(), from.ip()) else {
                         self.stats.tcp_refused.one();
                         continue;

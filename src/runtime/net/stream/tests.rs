@@ -62,6 +62,7 @@ fn receiver_of(
         largest_value: Box::new(move || largest_value),
         is_member: Box::new(|life| life <= LAST_MEMBER),
         is_admissible: Box::new(move |begin, _| is_admissible(begin)),
+        is_of_accepted_user: Box::new(|_, _| true),
     };
     let inbound = Inbound::new(tasks.clone(), limits, host, stats.clone(), tx);
     let [_, guard] = bound.guards;
