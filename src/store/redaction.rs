@@ -14,6 +14,11 @@ const NAMES: [&str; 9] =
 /// At most `chars_max` characters of `error` on one line, without credentials.
 pub(super) fn error_text(error: &str, chars_max: usize) -> String {
     // Truncation comes last, because it could cut off the `@` that marks a password.
+    one_line(&masked(error), chars_max)
+}
+
+/// `error` without credentials.
+pub(super) fn masked(error: &str) -> String {
     let mut spans: Vec<_> = userinfos(error).chain(parameters(error)).collect();
     spans.sort_unstable_by_key(|span| span.start);
     let (mut text, mut copied) = (String::new(), 0);
@@ -23,7 +28,7 @@ pub(super) fn error_text(error: &str, chars_max: usize) -> String {
         }
         copied = copied.max(span.end);
     }
-    one_line(&(text + &error[copied..]), chars_max)
+    text + &error[copied..]
 }
 
 /// The pieces of `text` between separators, each with its offset.

@@ -191,11 +191,11 @@ def test_asyncio_requests_and_cancellation(pair: list[Node]) -> None:
 
         everyone = asyncio.ensure_future(a.request_all_async("t", 4, timeout=PATIENCE))
         request = await requests.__anext__()
-        assert b.reply_error(request, "busy")
+        assert b.reply_error(request, "pg://app:hunter2@db is busy")
         assert not b.reply(request, 1)
         assert set(await everyone) == {
             (a.id, ReplyStatus.OK, 8, ""),
-            (b.id, ReplyStatus.FAILED, None, "busy"),
+            (b.id, ReplyStatus.FAILED, None, "pg://***@db is busy"),
         }
         await a.wait_sent_async(PATIENCE)
 

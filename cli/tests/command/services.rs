@@ -11,15 +11,15 @@ fn get(address: &str, host: &str, path: &str) -> Value {
     serde_json::from_str(&http(address, host, path).1).unwrap()
 }
 
-fn findings(address: &str) -> Vec<Value> {
-    get(address, "localhost", "/api/health")["findings"].as_array().unwrap().clone()
+fn findings(address: &str, host: &str) -> Vec<Value> {
+    get(address, host, "/api/health")["findings"].as_array().unwrap().clone()
 }
 
 /// Waits until the dashboard has only one finding, which is of this kind.
-fn only_finding(address: &str, kind: &str) -> Value {
+fn only_finding(address: &str, host: &str, kind: &str) -> Value {
     let mut all = Vec::new();
     until(kind, || {
-        all = findings(address);
+        all = findings(address, host);
         all.len() == 1 && all[0]["kind"] == kind
     });
     all.remove(0)
@@ -48,14 +48,16 @@ fn failing_endpoints_are_one_finding_until_an_endpoint_is_healthy() {
     let is_up = [(); 2].map(|()| Arc::new(AtomicBool::new(false)));
     let _registered = [register(&a, 81, &is_up[0]), register(&b, 82, &is_up[1])];
     let (_server, address, signed_in) = serve(&seed, &[]);
-    let down = only_finding(&address, "service_down");
+    let down = only_finding(&address, &signed_in, "service_down");
     assert!(has(&down["text"], "fail open") && has(&down["remedy"], "shared dependency"), "{down}");
     assert_eq!((&down["culprit"], &down["member"]), (&"web".into(), &Value::Null));
     assert_eq!(get(&address, &signed_in, "/api/services")[0]["fails_open"], true);
 
     is_up[0].store(true, Relaxed);
-    let one = only_finding(&address, "endpoint_failing");
+    let one = only_finding(&address, &signed_in, "endpoint_failing");
     assert!(one["member"] == "b" && one["service"] == "web" && has(&one["text"], "no <db>"));
+    let (_, public) = http(&address, "localhost", "/api/health");
+    assert!(public.contains("endpoint_failing") && !public.contains("<db>"), "{public}");
     let series = "cluster_gossip_service_endpoints{service_name=\"web\",state=\"failing\"} 1\n";
     assert!(scrape(&address).contains(series));
     assert_eq!(failure(&["-a", &seed, "check"]).0, 5);
@@ -72,7 +74,7 @@ fn failing_endpoints_are_one_finding_until_an_endpoint_is_healthy() {
     until("the rollout is visible", || {
         get(&address, &signed_in, "/api/services")[0]["name"] == "api"
     });
-    until("a rollout is no finding", || findings(&address).is_empty());
+    until("a rollout is no finding", || findings(&address, &signed_in).is_empty());
     text(&["-a", &seed, "check"]);
 }
 
@@ -81,7 +83,7 @@ fn schedule_is_a_finding_only_while_it_is_registered_and_failing() {
     let ([a, _b], seed) = cluster(&Config::new().cluster("cli-schedules"));
     let (_server, address, signed_in) = serve(&seed, &[]);
     let job = a.schedule("report", "1s", ScheduleOptions::new(), |_| Err("no db")).unwrap();
-    let failing = only_finding(&address, "schedule_failing");
+    let failing = only_finding(&address, &signed_in, "schedule_failing");
     assert!(failing["schedule"] == "report" && has(&failing["text"], "no db"), "{failing}");
     let series = "cluster_gossip_schedule_failing{schedule=\"report\"} 1\n";
     assert!(scrape(&address).contains(series));
@@ -94,7 +96,7 @@ fn schedule_is_a_finding_only_while_it_is_registered_and_failing() {
     until("it is unregistered", || {
         get(&address, &signed_in, "/api/schedules")[0]["status"] == "unregistered"
     });
-    until("nothing is reported", || findings(&address).is_empty());
+    until("nothing is reported", || findings(&address, &signed_in).is_empty());
     assert!(text(&["-a", &seed, "schedules", "report"]).contains("no db"));
     assert_eq!(failure(&["-a", &seed, "schedules", "other"]).0, 1);
 }
@@ -108,14 +110,17 @@ fn schedule_without_a_leader_is_overdue() {
     let holder = b.leader_job("report", JobOptions::new()).unwrap();
     let _term = holder.next_term(Some(LONG)).unwrap();
     let _job = a.schedule("report", "1h", ScheduleOptions::new(), |_| Err("ran")).unwrap();
-    let (_server, address, _) = serve(&seed, &[]);
-    assert!(has(&only_finding(&address, "schedule_overdue")["text"], "no run has started"));
+    let (_server, address, signed_in) = serve(&seed, &[]);
+    assert!(has(
+        &only_finding(&address, &signed_in, "schedule_overdue")["text"],
+        "no run has started"
+    ));
 }
 
 #[test]
 fn failing_job_names_its_error_and_does_not_blame_the_network() {
     let ([a, _b], seed) = cluster(&Config::new().cluster("cli-backoff"));
-    let (_server, address, _) = serve(&seed, &[]);
+    let (_server, address, signed_in) = serve(&seed, &[]);
     let job = Arc::new(a.leader_job("sync", JobOptions::new().retry()).unwrap());
     let running = job.clone();
     let thread = std::thread::spawn(move || {
@@ -123,7 +128,7 @@ fn failing_job_names_its_error_and_does_not_blame_the_network() {
     });
     let mut all = Vec::new();
     until("the backoff outlasts a failover", || {
-        all = findings(&address);
+        all = findings(&address, &signed_in);
         all.iter().any(|found| found["kind"] == "leaderless")
     });
     let [leaderless, failed] = &all[..] else { panic!("{all:?}") };

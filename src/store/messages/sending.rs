@@ -8,13 +8,13 @@ use crate::collections::hash::HashMap;
 use crate::error::{Error, Result, Status, shown};
 use crate::model::keys::{TOPIC_PREFIX, check_topic};
 use crate::model::{LifeId, MemberStatus, To};
-use crate::store::Store;
 use crate::store::entries::entry::Entry;
 use crate::store::entries::writer::{SetRequest, check_request};
 use crate::store::events::listeners::Audience;
 use crate::store::members::grace::Reach;
 use crate::store::messages::interest::replies;
 use crate::store::messages::requests::{Request, RequestOptions, TIMEOUT_MAX};
+use crate::store::{Store, redaction};
 use crate::time::Time;
 use crate::wire::envelope::{Envelope, Kind, VALUE_MAX};
 
@@ -139,11 +139,12 @@ impl Store {
         })
     }
 
-    /// Answers a request with an error.
+    /// Answers a request with an error, in which credentials are masked.
     ///
     /// # Errors
     /// Those of [`Store::reply`].
     pub fn reply_error(&self, now: Time, request: u64, reason: &str) -> Result<()> {
+        let reason = redaction::masked(reason);
         let end = (0..=REASON_MAX).rfind(|end| reason.is_char_boundary(*end)).unwrap_or(0);
         let (topic, type_url, value) = ("", "", &reason.as_bytes()[..end]);
         self.answer(now, request, |id| Envelope { kind: Kind::Failure(id), topic, type_url, value })

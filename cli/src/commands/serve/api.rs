@@ -3,16 +3,17 @@
 use std::sync::Arc;
 use std::time::Instant;
 
-use axum::Router;
 use axum::extract::{Query, State};
 use axum::http::StatusCode;
 use axum::response::IntoResponse;
 use axum::routing::get;
+use axum::{Extension, Router};
 use cluster_gossip::{Entry, NodeState};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
 use super::connection::Connection;
+use super::guard::Caller;
 use super::response::{Answer, Json};
 use super::site::Site;
 use crate::commands::members::{Listed, MemberFilter, STATUSES, list};
@@ -45,7 +46,10 @@ pub fn routes() -> Router<Connection> {
 }
 
 /// The cluster's health, with the findings that explain it.
-pub async fn diagnosis(State(connection): State<Connection>) -> Answer<Json> {
+pub async fn diagnosis(
+    State(connection): State<Connection>,
+    Extension(caller): Extension<Caller>,
+) -> Answer<Json> {
     let (cluster, findings) = connection.health()?;
     let status = match findings.first() {
         Some(Finding { kind: "disconnected", .. }) => "unknown",
@@ -57,6 +61,10 @@ pub async fn diagnosis(State(connection): State<Connection>) -> Answer<Json> {
         let mut row = json!(finding);
         row["member"] = json!(finding.is_about_member().then_some(&finding.subject));
         row["election"] = json!(finding.election_name());
+        if !caller.has_token {
+            // They quote the application's endpoints and errors.
+            (row["text"], row["remedy"]) = (json!(finding.title), json!(""));
+        }
         row
     };
     let rows = Vec::from_iter(findings.iter().map(row));

@@ -107,8 +107,14 @@ fn header_text(request: &Request, name: HeaderName) -> &str {
     request.headers().get(name).and_then(|value| value.to_str().ok()).unwrap_or_default()
 }
 
+/// What a route knows about the sender of an admitted request.
+#[derive(Clone)]
+pub struct Caller {
+    pub has_token: bool,
+}
+
 /// Middleware for all routes.
-pub async fn admit(State(guard): State<Arc<Guard>>, request: Request, next: Next) -> Response {
+pub async fn admit(State(guard): State<Arc<Guard>>, mut request: Request, next: Next) -> Response {
     let name = host_name(header_text(&request, header::HOST)).unwrap_or_default();
     if !guard.allows_host(&name) {
         let text = format!(
@@ -119,10 +125,10 @@ pub async fn admit(State(guard): State<Arc<Guard>>, request: Request, next: Next
     }
     let path = request.uri().path();
     let presented = presented_token(header_text(&request, header::AUTHORIZATION));
-    if guard.is_public(path)
-        || presented.is_some_and(|token| guard.accepts(&token))
-        || guard.accepts(header_text(&request, PAGE_TOKEN))
-    {
+    let has_token = presented.is_some_and(|token| guard.accepts(&token))
+        || guard.accepts(header_text(&request, PAGE_TOKEN));
+    if has_token || guard.is_public(path) {
+        request.extensions_mut().insert(Caller { has_token });
         return next.run(request).await;
     }
     // A basic challenge would cover the page's own explanation with a password prompt.
