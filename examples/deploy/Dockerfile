@@ -12,6 +12,8 @@ COPY --from=build /wheels /wheels
 RUN python3 -m pip install --no-index /wheels/*.whl
 COPY --from=build /cli/bin/cluster-gossip /usr/local/bin/
 COPY examples/deploy/shop.py /app/shop.py
+# A new volume gets the owner of its mount point.
+RUN install -d -o 10001 -g 10001 -m 700 /var/lib/shop
 USER 10001:10001
 EXPOSE 4711/udp 4711/tcp 8080/tcp
 # A list, because a shell would not pass SIGTERM on.

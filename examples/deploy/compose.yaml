@@ -14,8 +14,10 @@ services:
       # Its records have a TTL of 600 s, but nothing caches them.
       CLUSTER_GOSSIP_REGISTRY_TTL: 1s
       CLUSTER_GOSSIP_SECRET_FILE: /run/secrets/secret
+      CLUSTER_GOSSIP_STATE_DIR: /var/lib/shop
       CLUSTER_GOSSIP_LOG_LEVEL: info
     secrets: [secret]
+    volumes: ["state:/var/lib/shop"]
     healthcheck:
       test:
         - CMD
@@ -30,3 +32,5 @@ services:
 secrets:
   secret:
     file: secrets/secret
+volumes:
+  state:

@@ -191,10 +191,10 @@ def excluded_port() -> Lab:
     return lab
 
 
-def compose_scale(docker: Site, count: int, keys: Path) -> None:
+def compose_scale(docker: Site, count: int, keys: Path, volume: Path) -> None:
     """Starts or stops containers, all at once, and waits until those that run are healthy."""
     name, service, program = compose_service()
-    (secret,) = service["secrets"]
+    (secret,), (mount,) = service["secrets"], service["volumes"]
     surplus = docker.running()[count:]
     docker.stop(*surplus)
     for container in surplus:
@@ -206,6 +206,7 @@ def compose_scale(docker: Site, count: int, keys: Path) -> None:
         container = Container(docker, host, f"{host:012x}", program)
         container.write("/etc/resolv.conf", "nameserver 127.0.0.11\noptions ndots:0\n")
         container.files[f"/run/secrets/{secret}"] = keys
+        container.volumes[mount.split(":")[1]] = volume
         container.start()
     docker.publish([(container.host, name) for container in docker.running()])
     form, *check = service["healthcheck"]["test"]
@@ -221,9 +222,10 @@ def compose() -> Lab:
     with site("compose", 6) as docker:
         # Compose mounts the file as it is, and it belongs to a user of the host.
         keys = own(docker.file("keys", cluster_gossip.new_key()), 0o644, 1000, 1000)
+        volume = own(docker.folder("state"), 0o700, 10001, 10001)
         for count in compose_service()[1]["deploy"]["replicas"], 5, 2:
             since = time.monotonic()
-            compose_scale(docker, count, keys)
+            compose_scale(docker, count, keys, volume)
             docker.lab.figure(
                 f"{count} containers are whole after {time.monotonic() - since:.1f} s"
             )
