@@ -6,9 +6,9 @@
 //! all entries have arrived that could decide it. A repair is a reset of entries that are complete
 //! but differ from the owner's.
 //!
-//! That point can move. Suppose that A's reset skips key K, which now has the number 100, and that A
-//! rewrites K as 150 before B has received 100. The segment that covers 100 then omits K too. So it
-//! comes with A's last number (`LOG_END`), and B waits for 150 before it treats K as deleted.
+//! That point can move. Suppose that A's reset skips key K, which now has the number 100, and that
+//! A rewrites K as 150 before B has received 100. The segment that covers 100 then omits K too. So
+//! it comes with A's last number (`LOG_END`), and B waits for 150 before it treats K as deleted.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound::{Excluded, Included};
@@ -116,9 +116,9 @@ impl Log {
         }
     }
 
-    /// Notes that the next segment omits keys that may have a number up to `end`. That matters until
-    /// the doubts of a reset are settled. A log without doubts notes it too, because it lacks those
-    /// keys, and may serve the reset of another member.
+    /// Notes that the next segment omits keys that may have a number up to `end`. That matters
+    /// until the doubts of a reset are settled. A log without doubts notes it too, because it lacks
+    /// those keys, and may serve the reset of another member.
     pub(crate) fn note_omissions(&mut self, end: u64) {
         let doubts = match &mut self.reset {
             Some(reset) => &mut reset.doubts,
