@@ -46,19 +46,24 @@ pub(super) fn is_placeholder(text: &str) -> bool {
     // No generator puts spaces into a secret. The operators are those of `${NAME:-default}`.
     let is_expression = |inner: &str| {
         let operand = [":-", ":?", ":="].iter().find_map(|operator| inner.split_once(operator));
-        inner.contains(' ') || is_name(inner) || operand.is_some_and(|(name, _)| is_variable(name))
+        inner.contains(' ')
+            || consists_of(inner, "_-./\\:")
+            || operand.is_some_and(|(name, _)| is_variable(name))
     };
+    let is_bare_variable =
+        |name: &str| is_variable(name) || name.chars().all(|c| c.is_ascii_lowercase() || c == '_');
     let has_variable = |(opening, closing): (&str, &str)| {
         let mut references = text.split(opening).skip(1).filter_map(|it| it.split_once(closing));
         references.any(|(name, _)| is_variable(name))
     };
     DELIMITERS.into_iter().filter_map(|pair| within(text, pair)).any(is_expression)
-        || text.strip_prefix('$').or(within(text, ("%", "%"))).is_some_and(is_variable)
+        || text.strip_prefix('$').or(within(text, ("%", "%"))).is_some_and(is_bare_variable)
         || is_name(&text.replace(['$', '{', '}', '(', ')'], "").to_ascii_lowercase())
             && [("${", "}"), ("$(", ")")].into_iter().any(has_variable)
 }
 
 fn is_path(text: &str) -> bool {
+    let text = text.strip_prefix("file://").unwrap_or(text);
     let starts_with_any = |starts: &[&str]| starts.iter().any(|start| text.starts_with(start));
     // One base64 secret in 64 begins with a slash.
     starts_with_any(&DIRECTORIES) && consists_of(text, "_-./\\: ")
@@ -106,6 +111,10 @@ mod tests {
             ("{{ vault_shop_cluster_gossip_secret }}", "not expanded"),
             ("{{.Values.clusterGossip.sharedSecret}}", "not expanded"),
             ("${{secrets.CLUSTER_GOSSIP_SECRET}}", "not expanded"),
+            ("{{.Values.k8s.clusterGossip.sharedSecret}}", "not expanded"),
+            ("${ssm:/prod/Shop2/cluster-gossip-secret}", "not expanded"),
+            ("$cluster_gossip_secret_for_production", "not expanded"),
+            ("file:///run/secrets/cluster_gossip_secret", "path"),
             ("shop-production-${APPLICATION_SECRET}", "not expanded"),
             ("<put-your-cluster-gossip-secret-here>", "not expanded"),
             ("/run/secrets/Shop2_cluster_gossip_secret", "path"),
