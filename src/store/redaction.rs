@@ -8,8 +8,18 @@ use crate::store::alerts::one_line;
 const MASK: &str = "***";
 
 /// How the names of credentials end in query strings and connection strings.
-const NAMES: [&str; 9] =
-    ["password", "passwd", "pwd", "secret", "token", "key", "signature", "sig", "credential"];
+const NAMES: [&str; 10] = [
+    "password",
+    "passwd",
+    "pass",
+    "pwd",
+    "secret",
+    "token",
+    "key",
+    "signature",
+    "sig",
+    "credential",
+];
 
 /// At most `chars_max` characters of `error` on one line, without credentials.
 pub(super) fn error_text(error: &str, chars_max: usize) -> String {
@@ -19,7 +29,8 @@ pub(super) fn error_text(error: &str, chars_max: usize) -> String {
 
 /// `error` without credentials.
 pub(super) fn masked(error: &str) -> String {
-    let mut spans: Vec<_> = userinfos(error).chain(parameters(error)).collect();
+    let mut spans: Vec<_> =
+        userinfos(error).chain(parameters(error)).chain(fields(error)).collect();
     spans.sort_unstable_by_key(|span| span.start);
     let (mut text, mut copied) = (String::new(), 0);
     for span in spans.into_iter().filter(|span| !span.is_empty()) {
@@ -82,6 +93,15 @@ fn parameters(text: &str) -> impl Iterator<Item = Range<usize>> {
     })
 }
 
+/// The values in `Bearer VALUE` and `'password': 'VALUE'`, as printed headers and maps have them.
+fn fields(text: &str) -> impl Iterator<Item = Range<usize>> {
+    let marks = ["Bearer ", "password': '", "password\": \"", "password\":\""];
+    marks.into_iter().flat_map(|mark| text.match_indices(mark)).map(|(at, mark)| {
+        let (start, closing) = (at + mark.len(), &mark[mark.len() - 1..]);
+        start..text[start..].find(closing).map_or(text.len(), |length| start + length)
+    })
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -99,6 +119,8 @@ mod tests {
             ("GET /a?key=k1&page=2&api_key=k2 failed", "GET /a?key=***&page=2&api_key=*** failed"),
             ("Host=db;Password=a&b=;Port=1", "Host=db;Password=***;Port=1"),
             ("user=app password='a b' host=db", "user=app password=*** host=db"),
+            ("GET /a?pass=x with Bearer a.b failed", "GET /a?pass=*** with Bearer *** failed"),
+            ("{'password': 'a b', 'port': 1}", "{'password': '***', 'port': 1}"),
             ("db://u:token=1@db?password=2", "db://***"),
         ] {
             assert_eq!(error_text(error, 100), expected);
