@@ -63,8 +63,8 @@ impl ValueType {
             Kind::Int => scalar(&bytes, "a whole number").map(Value::Int),
             Kind::Double => scalar(&bytes, "a number").map(Value::Double),
             Kind::Bool => match decode_text(&bytes)?.trim().to_ascii_lowercase().as_str() {
-                "0" | "false" => Ok(Value::Bool(false)),
-                "1" | "true" => Ok(Value::Bool(true)),
+                "0" | "false" | "off" | "no" => Ok(Value::Bool(false)),
+                "1" | "true" | "on" | "yes" => Ok(Value::Bool(true)),
                 other => Err(format!("{:?} is not true or false", clip(other, 40))),
             },
             Kind::Json => {
@@ -201,7 +201,9 @@ impl Input {
 }
 
 fn check_not_scalar(text: &str) -> Result<(), String> {
-    let kind = match apparent_type(&text.to_ascii_lowercase()) {
+    let lowercase = text.to_ascii_lowercase();
+    let kind = match apparent_type(&lowercase) {
+        _ if ["on", "off", "yes", "no"].contains(&&*lowercase) => "bool",
         Some(kind @ ("bool" | "int")) => kind,
         // Rust also parses words such as "infinity" as numbers.
         Some("double") if text.contains(|c: char| c.is_ascii_digit()) => "double",
