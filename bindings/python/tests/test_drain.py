@@ -388,3 +388,29 @@ def test_running_callback_can_use_the_node_beyond_leave_timeout(pair, kind):
     node.close()
     assert len(members) == 2
     assert peer.shared_value("last", 0) == 1
+
+
+def test_running_async_request_handler_finishes_beyond_leave_timeout(pair):
+    node, peer = pair
+    warnings = []
+    node.on_change(lambda change: warnings.append(change.text), kinds=Kind.WARNING)
+
+    async def main():
+        started = asyncio.Event()
+
+        async def slow(_):
+            started.set()
+            await asyncio.sleep(1.5)
+            node.share("last", 1)
+            return "done"
+
+        node.on_request_async("jobs", slow)
+        await node.wait_listening_async(PATIENCE)
+        request = asyncio.ensure_future(peer.request_async("jobs", 1, timeout=30))
+        await started.wait()
+        await node.aclose()
+        return await request
+
+    assert asyncio.run(main()).value == "done"
+    assert peer.shared_value("last", 0) == 1
+    assert not [text for text in warnings if "not handled" in text]

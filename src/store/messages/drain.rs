@@ -69,7 +69,11 @@ impl Store {
 
     /// Whether one of those callbacks is still running.
     pub(crate) fn has_awaited_callbacks(&self) -> bool {
-        self.messages.mailboxes.running_batches.load(SeqCst) > 0
+        self.count_awaited_callbacks() > 0
+    }
+
+    pub(crate) fn count_awaited_callbacks(&self) -> usize {
+        self.messages.mailboxes.running_batches.load(SeqCst)
     }
 
     /// Whether the application has yet to read the outcome of a request that it has sent.

@@ -70,6 +70,10 @@ class Reader:
         self._pauses: set[object] = set()
         self._update()
 
+    def await_handlers(self) -> None:
+        """Gives the body of the next loop as much time to finish as a callback."""
+        self._serving_mode = READER_CALLBACKS
+
     def enter_loop(self, node: int, iterator: object, is_async: bool) -> None:
         self.exit_loop()
         self.loop, self._is_serving = Loop(iterator, is_async), True

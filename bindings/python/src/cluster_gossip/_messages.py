@@ -101,7 +101,8 @@ class Messaging(OpenNode):
         if not callable(handler):
             raise TypeError(f"the handler must be an async function, not {type(handler).__name__}")
         asyncio.get_running_loop()  # raises before the listener is announced
-        requests = self.listen_async(topic, replies=True)
+        requests = AsyncListener(self, self._listener(topic, False, True))
+        requests._reader.await_handlers()
 
         async def serve() -> None:
             async for request in requests:
