@@ -61,7 +61,7 @@ func edgeOperations(ctx context.Context, n *cg.Node, text string) map[string]fun
 		return opened.Close()
 	}
 	lead := func(name string, lease time.Duration) error {
-		return n.Leading(ctx, name, cg.LeaderOptions{Lease: lease},
+		return n.Leading(ctx, name, cg.LeaderOptions{Quorum: cg.QuorumNone, Lease: lease},
 			func(context.Context, *cg.Lead) error { return nil })
 	}
 	agreement := cg.Agreement{KeyPart: cg.KeyPart{Key: "k"}, Tag: text}

@@ -27,9 +27,8 @@ const (
 // LeaderOptions are the options of [Node.Leading]. All candidates under a name need the same Quorum
 // and Lease.
 type LeaderOptions struct {
-	// Quorum is the number of candidates that must grant a lease, this one included. There are never
-	// two leaders while fewer than twice as many run. With 0, each side of a partition has a leader.
-	// See also [QuorumAuto].
+	// Quorum is [QuorumAuto] if it is 0, or [QuorumNone], or the number of candidates that must grant
+	// a lease, this one included. There are never two leaders while fewer than twice as many run.
 	Quorum int
 	// Lease is 500 ms to a minute, rounded up to milliseconds; 0 for 3 s. With a Quorum, a new
 	// candidate waits that long.
@@ -129,7 +128,7 @@ func (o LeaderOptions) nativeQuorum() int {
 	if o.Quorum == QuorumNone {
 		return 0
 	}
-	return o.Quorum
+	return cmp.Or(o.Quorum, QuorumAuto)
 }
 
 // check validates the one option that the library does not see.

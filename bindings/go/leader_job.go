@@ -131,7 +131,7 @@ func (n *Node) watchJob(ctx context.Context, name string, options JobOptions, fl
 	if work == nil {
 		return 0, nilArgument("work")
 	}
-	election := LeaderOptions{cmp.Or(options.Quorum, QuorumAuto), options.Lease, options.Timeout}
+	election := LeaderOptions{options.Quorum, options.Lease, options.Timeout}
 	if err := cmp.Or(election.check(), contextError(ctx)); err != nil {
 		return 0, err
 	}

@@ -11,7 +11,7 @@ import (
 )
 
 // steady has no vote and the longest lease, so that a busy machine ends no term.
-var steady = cg.LeaderOptions{Lease: time.Minute}
+var steady = cg.LeaderOptions{Quorum: cg.QuorumNone, Lease: time.Minute}
 
 // term is what the work of a leader has got.
 type term struct {
@@ -74,7 +74,8 @@ func TestLeadingHandsOverWithHigherTerm(t *testing.T) {
 	failsWith(t, nodes[0].Leading(ctx, "cron", steady, noWork(t)), cg.ErrInvalidArgument, "cron")
 	fails(t, "another quorum",
 		nodes[1].Leading(ctx, "cron", cg.LeaderOptions{Quorum: 2}, noWork(t)), cg.ErrBadSetting)
-	brief := cg.LeaderOptions{Lease: steady.Lease, Timeout: 20 * time.Millisecond}
+	brief := steady
+	brief.Timeout = 20 * time.Millisecond
 	err := nodes[1].Leading(ctx, "cron", brief, noWork(t))
 	if !errors.Is(err, context.DeadlineExceeded) || !strings.Contains(err.Error(), "first") {
 		t.Errorf("the timeout does not name the leader: %v", err)

@@ -93,8 +93,7 @@ func (n *Node) SharedEntries(prefix string) ([]Entry, error) {
 
 // ViewShared is like [Node.View], for the shared values whose key begins with prefix, by key. A
 // change of a key may come from another writer. You may make the view before the node is synced;
-// reading it fails with ErrNotReady until then. The handlers can run before the sync, when
-// [SharedValue] still returns its fallback, so use the change's Value or call WaitSynced first.
+// reading it fails with ErrNotReady until then.
 func (n *Node) ViewShared(prefix string, handlers ViewHandlers) (*View[string], error) {
 	view := &View[string]{
 		read: func() ([]Entry, error) { return n.SharedEntries(prefix) },

@@ -98,6 +98,8 @@ class Site:
         return self.started[-1]
 
     def lead(self, script: str, options: str = "", **streams: Any) -> subprocess.Popen[bytes]:
+        # Without a vote, the first term does not wait for a lease.
+        options += "" if "--quorum " in options else " --quorum 0"
         options += "" if "--lease " in options else " --lease 60s"
         return self.start(
             f"{self.cli} lead job {options} -- sh -c {shlex.quote(script)}", **streams
@@ -392,7 +394,7 @@ class Terminal:
 def prompting(site: Site) -> str:
     script = 'stty -echo; echo $$ >>pids; while read -r word; do echo "got $word"; done'
     (site.folder / "prompt").write_text(script)
-    return f"{site.cli} lead job --lease 60s -- sh prompt"
+    return f"{site.cli} lead job --quorum 0 --lease 60s -- sh prompt"
 
 
 @pytest.mark.parametrize("line", ["{}", "{} | cat", "sh -c '{}; true'", "stty tostop; {}"])
@@ -430,7 +432,9 @@ def test_calling_script_gets_the_terminal_back(site: Site) -> None:
         terminal.expect("then one")
 
 
-DEAF_TO_SIGHUP = "lead job --lease 60s -- sh -c 'trap \"\" HUP; echo $$ >pids; sleep 300'"
+DEAF_TO_SIGHUP = (
+    "lead job --quorum 0 --lease 60s -- sh -c 'trap \"\" HUP; echo $$ >pids; sleep 300'"
+)
 
 
 @pytest.mark.parametrize("command", ["agent", DEAF_TO_SIGHUP], ids=["agent", "lead"])
@@ -449,7 +453,7 @@ def test_closing_the_terminal_stops_the_command(
 @pytest.mark.parametrize("line", ["nohup {} &", "{} & disown;"])
 def test_detached_lead_outlives_its_terminal(site: Site, line: str) -> None:
     with contextlib.closing(Terminal(site)) as terminal:
-        lead = f"{site.cli} lead job --lease 60s -- {WORK}"
+        lead = f"{site.cli} lead job --quorum 0 --lease 60s -- {WORK}"
         terminal.type(line.format(lead) + " echo $! >lead\n")
         site.worker()
     time.sleep(2)

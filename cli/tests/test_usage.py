@@ -92,7 +92,7 @@ def test_script_that_keeps_its_key_in_the_secret_variable_still_connects() -> No
     key = run("keygen").stdout.strip()
     with Node(cluster="shop", bind="127.0.0.1:0", keys=key, seal="require") as member:
         options = ["-a", member.address, "-cshop", f"-okeys={key}"]
-        run(*options, "share", "sale", "on", CLUSTER_GOSSIP_SECRET=key)
+        run(*options, "share", "sale", "spring", CLUSTER_GOSSIP_SECRET=key)
         assert member.id[:8] in run(*options, "members", CLUSTER_GOSSIP_SECRET=key).stdout
 
 

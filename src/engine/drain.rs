@@ -4,6 +4,7 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use crate::engine::{Action, Engine, Path, Remembered};
+use crate::wire::proto::cluster_gossip::SavedElections;
 
 /// The outputs of the engine, as a network must carry them out.
 pub trait Io {
@@ -36,6 +37,8 @@ pub trait Io {
     fn beacon(&mut self, bytes: Vec<u8>);
     /// Carries out [`Action::Remember`].
     fn remember(&mut self, state: Remembered);
+    /// Carries out [`Action::SaveElections`].
+    fn save_elections(&mut self, change: SavedElections);
     /// Finds out whether this node's socket has an address; if so, that is reported with
     /// `Engine::handle_own_address` later.
     fn is_own(&mut self, address: SocketAddr);
@@ -78,6 +81,7 @@ pub fn drain(engine: &mut Engine, io: &mut impl Io, budget: usize) -> bool {
             Action::Listen(ports) => io.listen(ports),
             Action::Beacon(bytes) => io.beacon(bytes),
             Action::Remember(state) => io.remember(state),
+            Action::SaveElections(change) => io.save_elections(*change),
             Action::IsOwn(address) => io.is_own(address),
         }
     }

@@ -5,6 +5,7 @@ use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use crate::model::{Life, LifeId, LifeRef, MemberId};
+use crate::wire::proto::cluster_gossip::SavedElections;
 
 /// Transport of a packet.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -77,7 +78,7 @@ pub enum Report {
 }
 
 /// Work for the driver besides sending.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq)]
 pub enum Action {
     /// Resolve this `host:port`, then call `Engine::handle_resolved`.
     Resolve(String),
@@ -114,6 +115,9 @@ pub enum Action {
     Beacon(Vec<u8>),
     /// Write the state file.
     Remember(Remembered),
+    /// Merge this into the saved elections. If that gives the state directory its ID, call
+    /// `Engine::handle_disk_id`.
+    SaveElections(Box<SavedElections>),
     /// A packet to this address has come back. Call `Engine::handle_own_address` if it is an
     /// address of this host with the port of this node.
     IsOwn(SocketAddr),

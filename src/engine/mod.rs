@@ -345,7 +345,12 @@ impl Engine {
                 let ids = self.retired.apply(cx);
                 self.leases.on_members_retired(cx, &ids);
                 self.registry.iter_mut().for_each(|it| it.on_members_retired(cx, &ids));
+                self.update_hosts(|hosts, cx| hosts.on_retired(cx, &ids));
             }
+            if news.has(News::VIEW) || news.has(News::BANS) {
+                self.review_hosts(false);
+            }
+            let cx = &mut self.cx;
             self.leases.on_news(cx, news);
             if self.leases.is_active() && (news.has(News::CANDIDATES) || news.has(News::VIEW)) {
                 cx.store.review_seats(cx.now, cx.clocks.steady);

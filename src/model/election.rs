@@ -24,7 +24,7 @@ pub struct LeaderOptions {
 
 impl Default for LeaderOptions {
     fn default() -> LeaderOptions {
-        LeaderOptions { quorum: 0, lease: Duration::from_secs(3) }
+        LeaderOptions { quorum: LeaderOptions::QUORUM_AUTO, lease: Duration::from_secs(3) }
     }
 }
 
@@ -33,13 +33,14 @@ impl LeaderOptions {
     /// quorum.
     pub const QUORUM_AUTO: usize = usize::MAX;
 
-    /// No quorum, so that each side of a partition has a leader. A lease of 3 s.
+    /// The [automatic quorum](LeaderOptions::auto_quorum), and a lease of 3 s.
     pub fn new() -> LeaderOptions {
         LeaderOptions::default()
     }
 
     /// Number of candidates that must grant a lease, the leader included. There are never two
-    /// leaders while fewer than twice as many candidates run. 0: no vote.
+    /// leaders while fewer than twice as many candidates run. 0: no vote, so each side of a
+    /// partition has a leader.
     pub fn quorum(mut self, quorum: usize) -> LeaderOptions {
         self.quorum = quorum;
         self

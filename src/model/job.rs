@@ -27,7 +27,7 @@ pub struct JobOptions {
 
 impl Default for JobOptions {
     fn default() -> JobOptions {
-        LeaderOptions::new().auto_quorum().into()
+        LeaderOptions::new().into()
     }
 }
 

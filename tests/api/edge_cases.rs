@@ -44,7 +44,7 @@ fn run(node: &Node, operation: &str, argument: &str) -> Option<Result<()>> {
         "owners_changes" => node.changes(Filter::owners(&owners?)).map(drop),
         "consensus" => argument.is_empty().then(|| node.consensus("k").map(drop))?,
         "lead" => lead(argument, LeaderOptions::new()),
-        "lease" => lead("lease", LeaderOptions::new().lease(duration?)),
+        "lease" => lead("lease", LeaderOptions::new().quorum(0).lease(duration?)),
         "leader" => node.leader(argument).map(drop),
         "ban" => node.ban(argument),
         "ban_for" => node.ban_with("other", BanOptions::new().duration(duration?)),

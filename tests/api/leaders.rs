@@ -14,7 +14,7 @@ fn config() -> Config {
 fn successor_has_a_higher_term_and_is_named() {
     let a = Node::open(&config().id("a")).unwrap();
     let b = Node::open(&config().id("b").seeds([a.address().unwrap()])).unwrap();
-    let options = LeaderOptions::new().lease(Duration::from_secs(60));
+    let options = LeaderOptions::new().quorum(0).lease(Duration::from_secs(60));
     let first = a.candidate("cron", options).unwrap();
     let term = first.lead(LONG).unwrap().term();
     let second = b.candidate("cron", options).unwrap();

@@ -32,6 +32,14 @@ def test_job_with_seeds_that_finds_no_worker_fails(service: Service) -> None:
     assert "found no other member" in job.log()
 
 
+def test_two_jobs_with_the_same_wrong_secret_both_fail(service: Service) -> None:
+    service.connect(service.run("serve", seeds="127.0.0.1", secret=SECRET))
+    wrong = {"seeds": "127.0.0.1", "secret": SECRET.upper()}
+    for job in [service.run("publish", "all", "1", **wrong) for _ in range(2)]:
+        assert job.wait(TIMEOUT) != 0
+        assert "has a different secret" in job.log()
+
+
 def test_job_beside_another_application_does_not_warn(service: Service) -> None:
     service.connect(service.run("serve", cluster="other", secret=SECRET))
     job = service.run("publish", "all", "1", require_peer="off")

@@ -395,7 +395,7 @@ TEST(throwing_forms_work_and_an_exception_resigns) {
     }
     CHECK(thrown == GOSSIP_ERR_NOT_FOUND && ends == 1);
     CHECK_SOON(!node.leader("cron"));
-    CHECK(node.candidate("cron").lead(patience));
+    CHECK(node.candidate("cron", lasting).lead(patience));
 }
 #endif
 

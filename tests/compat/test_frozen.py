@@ -3,7 +3,8 @@
 from checkout import ORDER, RELEASES, REPOSITORY, run
 
 FROZEN = [f":(glob)tests/compat/releases/*/{name}/*" for name in ("stored", "documents")]
-FROZEN += [f"tests/golden/{name}" for name in ("backup-1.json", "shared-file-1.hex", "state-1.txt")]
+GOLDEN = "backup-1.json", "elections-1.hex", "shared-file-1.hex", "state-1.txt"
+FROZEN += [f"tests/golden/{name}" for name in GOLDEN]
 
 
 def git(*words):

@@ -88,6 +88,9 @@ def test_key_that_is_deleted_during_a_rollback_stays_deleted():
         time.sleep(2 * record_seconds)
         hosts.roll_out(TODAY)
         assert [member.ask("values()") for member in hosts.members.values()] == [{"kept": 1}] * 3
+        # Until its first save, a directory is still outdated, and a full restart drops nothing.
+        for member in hosts.members.values():
+            member.ask("node.wait_saved()")
         hosts.restart_all(TODAY)
         assert [member.ask("values()") for member in hosts.members.values()] == [{"kept": 1}] * 3
 

@@ -125,6 +125,17 @@ def test_burst_of_a_killed_job_without_a_disk_reaches_the_cluster(network):
     wait_for(members, {f"k{number}": number for number in range(50)})
 
 
+@pytest.mark.parametrize("size", [2_000, 50_000])
+def test_large_value_of_a_killed_job_without_a_disk_reaches_the_cluster(network, size):
+    members, written = start_all(network), {}
+    for key in "abcde":
+        job = start(network, network.hosts[0], state_dir="off", **cluster_settings(network))
+        job.joined().send(f"node.set('busy', 1), share_and_die('{key}', 'x' * {size})")
+        job.wait()
+        written[key] = "x" * size
+    wait_for(members, written)
+
+
 @pytest.mark.parametrize("size", [10, 30_000], ids=["append", "compaction"])
 def test_kill_at_each_system_call_leaves_the_old_or_the_new_state(network, tmp_path, size):
     killer, armed = tmp_path / "killer.so", tmp_path / "armed"

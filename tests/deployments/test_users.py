@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import subprocess
 import sys
+import time
 
 import pytest
 from lab import Network, Process
@@ -117,6 +118,8 @@ def test_process_on_a_members_former_port_gets_no_packet(host):
     command = [*host.prefix(SECOND), sys.executable, "-c", program]
     listener = host.network.adopt(host.host, Process(command))
     listener.read_line()
+    # A node caches the owner of a port for 100 ms.
+    time.sleep(0.1)
     first.resume()
     first.ask("node.share('password', 'hunter2')")
     until("the worker's death", lambda: first.ask("len(node.members())") == 1)

@@ -163,7 +163,7 @@ def test_local_seed_of_a_networked_cluster_never_splits_it(host: Host, remote: H
     host.expect("sidecar", "set service:orders")
     remote.start("listen", "cluster-gossip listen shout --exec 'tr a-z A-Z' 2>&1")
     remote.expect("listen", "listening on")
-    host.run("cluster-gossip share flag on")
+    host.run("cluster-gossip share flag on --type bool")
     until("the topic is known", lambda: "shout" in host.run("cluster-gossip topics"))
     assert host.run("cluster-gossip request shout hello").split()[-2:] == ["ok", "HELLO"]
 

@@ -17,7 +17,7 @@ inline constexpr std::int64_t quorum_auto = INT64_MAX;
 
 /// Options of a candidate. All candidates under a name need the same.
 struct leader_options {
-    std::int64_t quorum = 0;  ///< candidates that must grant a lease, or quorum_auto; 0: no vote
+    std::int64_t quorum = quorum_auto;  ///< or the candidates that must grant a lease; 0: no vote
     milliseconds lease{0};    ///< 500 ms to 60 s; 0 for 3 s
 };
 

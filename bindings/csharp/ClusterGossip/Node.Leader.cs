@@ -22,9 +22,9 @@ namespace ClusterGossip
         /// </remarks>
         /// <param name="name">The name of the job: 1 to 242 bytes of UTF-8.</param>
         /// <param name="quorum">
-        /// Number of candidates that must grant the lease, this one included. There are never two
-        /// leaders while fewer than twice as many run. With 0, each side of a partition has one.
-        /// See also <see cref="QuorumAuto"/>.
+        /// <see cref="QuorumAuto"/>, or the number of candidates that must grant the lease, this
+        /// one included. There are never two leaders while fewer than twice as many run. With 0,
+        /// each side of a partition has one.
         /// </param>
         /// <param name="lease">0.5 s to 60 s, rounded up to milliseconds; null for 3 s.</param>
         /// <param name="timeout">As for <see cref="WaitForMembers"/>.</param>
@@ -32,15 +32,16 @@ namespace ClusterGossip
         /// Ends the wait and the candidacy, but no term, unlike in <see cref="RunAsLeaderAsync"/>.
         /// </param>
         /// <returns>The term. Dispose of it to resign, also after it has ended.</returns>
-        public Leadership Lead(string name, int quorum = 0, TimeSpan? lease = null,
+        public Leadership Lead(string name, int quorum = QuorumAuto, TimeSpan? lease = null,
             TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
             // Without an asynchronous wait, the task is complete when it is returned.
             Stand((name, quorum, lease), true, timeout, cancellationToken).GetAwaiter().GetResult();
 
         /// <summary>Like <see cref="Lead"/>, without blocking a thread.</summary>
         /// <inheritdoc cref="Lead"/>
-        public Task<Leadership> LeadAsync(string name, int quorum = 0, TimeSpan? lease = null,
-            TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
+        public Task<Leadership> LeadAsync(string name, int quorum = QuorumAuto,
+            TimeSpan? lease = null, TimeSpan? timeout = null,
+            CancellationToken cancellationToken = default) =>
             Stand((name, quorum, lease), false, timeout, cancellationToken);
 
         /// <summary>The member that leads under a name, as a hint; null if none does.</summary>

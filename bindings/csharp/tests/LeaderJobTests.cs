@@ -114,7 +114,7 @@ namespace ClusterGossip.Tests
         public async Task TryAcquireSkipsBesideALeader()
         {
             Node[] nodes = Pair();
-            using Leadership lead = nodes[0].Lead("job", lease: Steady.Lease, timeout: Patience);
+            using Leadership lead = nodes[0].Lead("job", 0, Steady.Lease, Patience);
             Until("the leader is known", () => nodes[1].IsSynced && nodes[1].Leader("job") != null);
             Check.Equal(false, await nodes[1].RunIfElectedAsync("job", Nothing, Steady, Patience));
         }

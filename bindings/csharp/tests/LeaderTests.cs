@@ -15,11 +15,11 @@ namespace ClusterGossip.Tests
         public async Task NextLeaderHasAHigherTermAndTheFirstWasStoppedBefore()
         {
             Node[] nodes = Pair();
-            using Leadership first = nodes[0].Lead("cron", lease: Long, timeout: Patience);
+            using Leadership first = nodes[0].Lead("cron", 0, Long, Patience);
             Until("the other node knows the leader",
                 () => nodes[1].IsSynced && nodes[1].Leader("cron")?.Id == nodes[0].Id);
             Check.Equal(null, nodes[1].Leader("other"));
-            Task<Leadership> next = nodes[1].LeadAsync("cron", lease: Long, timeout: Patience);
+            Task<Leadership> next = nodes[1].LeadAsync("cron", 0, Long, Patience);
             TimeSpan leftAtStop = TimeSpan.Zero;
             first.Token.Register(() => leftAtStop = first.TimeLeft);
             Check.True(!first.Token.IsCancellationRequested && !next.IsCompleted, "one leads");
@@ -60,7 +60,7 @@ namespace ClusterGossip.Tests
             foreach (Func<Node, Task> end in ends)
             {
                 Node node = Open(new NodeSettings { LeaveTimeout = Long + Long });
-                Leadership lead = await node.LeadAsync("cron", lease: Long, timeout: Patience);
+                Leadership lead = await node.LeadAsync("cron", 0, Long, Patience);
                 Task ending = end(node);
                 Wait(lead.Token.WaitHandle, "the token is cancelled");
                 await Task.Delay(100);
@@ -83,7 +83,7 @@ namespace ClusterGossip.Tests
                 Node node = Open(new NodeSettings { LeaveTimeout = Long + Long });
                 await InTime(Task.Run(() =>
                 {
-                    using Leadership lead = node.Lead("cron", lease: Long, timeout: Patience);
+                    using Leadership lead = node.Lead("cron", 0, Long, Patience);
                     end(node);
                     Wait(lead.Token.WaitHandle, "the token is cancelled");
                 }));
@@ -93,10 +93,10 @@ namespace ClusterGossip.Tests
         public void CallbackThatThrowsDoesNotKeepTheNodeFromResigning()
         {
             Node node = Open();
-            Leadership lead = node.Lead("cron", lease: Long, timeout: Patience);
+            Leadership lead = node.Lead("cron", 0, Long, Patience);
             lead.Token.Register(() => throw new InvalidOperationException("thrown by a test"));
             lead.Dispose();
-            using Leadership next = node.Lead("cron", lease: Long, timeout: Patience);
+            using Leadership next = node.Lead("cron", 0, Long, Patience);
             Check.True(next.Term > lead.Term, "terms grow");
             Check.Equal(TimeSpan.Zero, lead.TimeLeft);
         }

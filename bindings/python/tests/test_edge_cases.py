@@ -10,7 +10,7 @@ from conftest import PATIENCE, ROOT
 
 def operations(node: Node) -> dict[str, Callable[[str], object]]:
     def lead(name: str, lease: float = 3) -> None:
-        with node.leading(name, lease=lease, timeout=PATIENCE):
+        with node.leading(name, quorum=0, lease=lease, timeout=PATIENCE):
             pass
 
     return {

@@ -21,7 +21,7 @@ ENDS: list[Callable[[Node], object]] = [Node.leave, Node.close, Node.kill]
 
 
 def leading(node: Node, timeout: float = PATIENCE) -> Lead:
-    return node.leading("cron", lease=60, timeout=timeout)
+    return node.leading("cron", quorum=0, lease=60, timeout=timeout)
 
 
 def leader_id(node: Node) -> str | None:
@@ -178,15 +178,14 @@ def test_wait_that_is_cancelled_or_times_out_resigns(node: Node) -> None:
 def test_lease_is_exact_and_must_match(open_node: Open) -> None:
     first = open_node()
     # 16.1 * 1000 is a little more than 16100.
-    with first.leading("cron", lease=16.1, timeout=PATIENCE):
+    with first.leading("cron", quorum=0, lease=16.1, timeout=PATIENCE):
         second = open_node(first)
         second.wait_synced(PATIENCE)
         until("the other knows it", lambda: leader_id(second))
-        with pytest.raises(cg.BadSettingError), second.leading("cron", lease=16.101, timeout=0):
-            pass
         same = timedelta(seconds=16, milliseconds=100)
-        with pytest.raises(cg.TimeoutError), second.leading("cron", lease=same, timeout=0):
-            pass
+        for lease, error in [(16.101, cg.BadSettingError), (same, cg.TimeoutError)]:
+            with pytest.raises(error), second.leading("cron", quorum=0, lease=lease, timeout=0):
+                pass
 
 
 @pytest.mark.parametrize(

@@ -188,7 +188,7 @@ def test_work_takes_no_step_after_the_loop_was_blocked(node: Node) -> None:
 
 def test_swallowed_cancellation_is_repeated(node: Node) -> None:
     async def main() -> None:
-        async with node.leading("job", lease=60):
+        async with node.leading("job", quorum=0, lease=60):
             node.leave()
             with suppress(asyncio.CancelledError):
                 await asyncio.sleep(PATIENCE)

@@ -282,6 +282,12 @@ impl Visitor {
         Visitor { is_quiet: true, ..self }
     }
 
+    /// Waits for a member no longer than `limit`.
+    pub fn within(mut self, limit: Duration) -> Visitor {
+        self.access.timeout = self.access.timeout.min(limit);
+        self
+    }
+
     /// The member list of the member at `address`.
     pub fn members_at(&self, address: &str) -> Outcome<Vec<Member>> {
         let mut config = self.config.clone();

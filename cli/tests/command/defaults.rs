@@ -77,9 +77,9 @@ fn share_keeps_the_type_of_a_key() {
     let ([a, _b], seed) = cluster(&Config::new().cluster("cli-keep-type"));
     let share = ["-a", &seed, "share", "payments"];
     a.share("payments", true).unwrap();
-    assert_eq!(stderr(&[&share[..], &["false"]].concat()), "");
+    assert_eq!(stderr(&[&share[..], &["off"]].concat()), "");
     until("it is a boolean", || shared(&a, "payments") == Some(false.into()));
-    let (status, error) = failure(&[&share[..], &["off"]].concat());
+    let (status, error) = failure(&[&share[..], &["paused"]].concat());
     assert!(status == 2 && error.contains("has the type bool"), "{error}");
     assert_eq!(stderr(&[&share[..], &["off", "--type=text"]].concat()), "");
     until("it is text", || shared(&a, "payments") == Some("off".into()));
@@ -88,7 +88,7 @@ fn share_keeps_the_type_of_a_key() {
 #[test]
 fn share_refuses_a_bare_boolean_or_number_for_a_new_key() {
     let shop = scripts::Shop::open();
-    for (value, kind) in [("false", "bool"), ("False", "bool"), ("0", "int"), ("-0.5", "double")] {
+    for (value, kind) in [("false", "bool"), ("No", "bool"), ("0", "int"), ("-0.5", "double")] {
         for line in [format!("share k {value}"), format!("share --default k {value}")] {
             assert!(shop.errors(&line, 2).contains(&format!("add --type {kind}")), "{line}");
         }

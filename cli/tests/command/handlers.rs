@@ -81,7 +81,7 @@ fn new_events_and_filters_need_their_options() {
     let mut new = Handler::start(&shop, "new", "--mark-initial --ignore-cli --shared --journals");
     new.through("initial_done");
     shop.node.wait_for_members(3, Some(LONG)).unwrap();
-    shop.text("share flag on -oid=guest");
+    shop.text("share flag on --type bool -oid=guest");
     assert_eq!(new.through("set").iter().filter(|l| l["member"]["id"] == "guest").count(), 0);
     shop.node.append("log", 1, 0).unwrap();
     assert_eq!(new.through("appended").iter().filter(|l| l["member"]["id"] == "guest").count(), 0);

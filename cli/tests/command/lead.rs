@@ -84,7 +84,8 @@ impl Site {
 fn program_gets_input_and_gives_its_status_and_leaves_nothing() {
     let site = Site::new("cli-lead-status");
     let script = "trap '' TERM; sleep 300 >&- 2>&- & echo $LEADER_TERM $$ $! >>runs; cat; exit 7";
-    let mut lead = command(&["-a", &site.seed, "--json", "lead", "job", "--lease", "60s", "--"]);
+    let mut lead =
+        command(&["-a", &site.seed, "--json", "lead", "job", "--quorum=0", "--lease", "60s", "--"]);
     let input = std::fs::File::open(site.folder.write("input", "hello")).unwrap();
     lead.args(["sh", "-c", script]).current_dir(&site.folder.0).stdin(input);
     let output = lead.output().unwrap();
@@ -102,10 +103,10 @@ fn signals_are_passed_on_and_the_successor_waits_for_the_end() {
     let ends_slowly = "echo term >>signals; until [ -e may-end ]; do sleep 0.05; done; exit 9";
     let script =
         format!("trap 'echo usr1 >>signals' USR1; trap '{ends_slowly}' TERM; {NOTES_ITSELF}");
-    let mut first = site.lead("first", "--lease 60s", &script);
+    let mut first = site.lead("first", "--quorum 0 --lease 60s", &script);
     let run = site.run_after(0);
     let [mut second, mut third] =
-        ["second", "third"].map(|id| site.lead(id, "--lease 60s", NOTES_ITSELF));
+        ["second", "third"].map(|id| site.lead(id, "--quorum 0 --lease 60s", NOTES_ITSELF));
     for log in ["second.log", "third.log"] {
         until("it waits", || site.read(log).contains("first"));
     }
@@ -135,18 +136,18 @@ fn signals_are_passed_on_and_the_successor_waits_for_the_end() {
 fn program_dies_with_the_command_or_its_guard() {
     let site = Site::new("cli-lead-kill");
     let script = format!("trap '' TERM; {NOTES_ITSELF}");
-    let mut first = site.lead("first", "--lease 60s", &script);
+    let mut first = site.lead("first", "--quorum 0 --lease 60s", &script);
     let run = site.run_after(0);
     signal("-KILL", guard(&first, run));
     assert_eq!(status(&mut first), Some(4));
     assert!(run.is_gone() && site.read("first.log").contains("guard process has exited"));
 
-    let second = site.lead("second", "--lease 60s", &script);
+    let second = site.lead("second", "--quorum 0 --lease 60s", &script);
     let run = site.run_after(run.term);
     drop(second);
     until("the group is gone", || run.is_gone());
 
-    let third = site.lead("third", "--lease 60s", &script);
+    let third = site.lead("third", "--quorum 0 --lease 60s", &script);
     let run = site.run_after(run.term);
     let guard = guard(&third, run);
     signal("-STOP", third.0.id());
@@ -161,7 +162,7 @@ fn detached_descendant_ends_with_lead() {
     let script = format!("(setsid sh -c '{NOTES_ITSELF}' &); sleep 300");
     let mut term = 0;
     for name in ["-TERM", "-KILL"] {
-        let lead = site.lead(&name[1..], "--lease 60s", &script);
+        let lead = site.lead(&name[1..], "--quorum 0 --lease 60s", &script);
         let run = site.run_after(term);
         signal(name, lead.0.id());
         until("the daemon is gone", || run.is_gone());
@@ -172,9 +173,9 @@ fn detached_descendant_ends_with_lead() {
 #[test]
 fn once_is_skipped_while_a_finished_run_holds_the_lease() {
     let site = Site::new("cli-lead-once");
-    let mut first = site.lead("first", "--lease 60s --once --min-hold 1h", "exit 7");
+    let mut first = site.lead("first", "--quorum 0 --lease 60s --once --min-hold 1h", "exit 7");
     until("the program has run", || site.read("first.log").contains("ended: "));
-    let mut late = site.lead("late", "--lease 60s --once --skip-status 75", "exit 8");
+    let mut late = site.lead("late", "--quorum 0 --lease 60s --once --skip-status 75", "exit 8");
     assert_eq!(status(&mut late), Some(75));
     signal("-TERM", first.0.id());
     assert_eq!(status(&mut first), Some(7));

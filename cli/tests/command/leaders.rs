@@ -6,7 +6,7 @@ use super::*;
 
 /// No quorum, and a lease that a busy machine does not lose.
 pub fn steady() -> LeaderOptions {
-    LeaderOptions::new().lease(LONG)
+    LeaderOptions::new().quorum(0).lease(LONG)
 }
 
 #[test]

@@ -9,6 +9,7 @@ pub(in crate::engine) mod bans;
 pub(in crate::engine) mod confirmation;
 pub(in crate::engine) mod delivery;
 pub(in crate::engine) mod heartbeat;
+mod hosts;
 pub(in crate::engine) mod latest;
 pub(in crate::engine) mod leases;
 pub(in crate::engine) mod receipts;

@@ -272,6 +272,7 @@ impl Engine {
         if !(reached == Reached::Other && self.detector.is_behind_proxy(cx, to)) {
             self.lifecycle.on_connected(cx.now, to, reached);
         }
+        self.note_vacancy(to, reached);
     }
 
     /// Handles a connection that was [`Reached::Accepted`], and whose greeting got no answer.
@@ -398,6 +399,7 @@ impl Engine {
     ) -> Result<()> {
         self.begin(now);
         local::drain_if_due(&mut self.cx);
+        self.review_hosts(holders.counts_hosts());
         let result = self.deliveries.add(&mut self.cx, id, (seq, holders), outcome);
         self.finish();
         result

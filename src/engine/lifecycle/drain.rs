@@ -116,9 +116,12 @@ impl Drain {
             true => "the timeout of leave; raise it".to_owned(),
             false => format!("leave_timeout ({timeout} s); raise leave_timeout"),
         };
+        // A running callback gets more time.
+        let running =
+            if self.waits_for_callbacks(cx) { cx.store.count_awaited_callbacks() } else { 0 };
         let unfinished = [
             (
-                cx.store.unhandled_messages(cx.now),
+                cx.store.unhandled_messages(cx.now).saturating_sub(running),
                 "received messages and requests were not handled",
             ),
             (cx.store.count_requests_in_flight(), "requests of this node got no reply"),

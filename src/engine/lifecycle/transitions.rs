@@ -72,10 +72,12 @@ impl Engine {
             (Running, Close) => Flushing { flush: Flush::at_close(&self.cx), verdict: None },
             (Withdrawing { drain, .. }, Withdrawn | DrainTimedOut) => self.start_draining(drain),
             (Draining(drain), Drained) => {
+                self.cx.store.await_running_callbacks();
                 Drain::finish(&self.cx);
                 self.end_drain(drain)
             }
             (Draining(drain), DrainTimedOut) => {
+                self.cx.store.await_running_callbacks();
                 drain.give_up(&self.cx);
                 self.end_drain(drain)
             }
@@ -191,7 +193,6 @@ impl Engine {
     }
 
     fn end_drain(&mut self, drain: Drain) -> Lifecycle {
-        self.cx.store.await_running_callbacks();
         if drain.waits_for_callbacks(&self.cx) {
             return Lifecycle::Finishing(drain);
         }

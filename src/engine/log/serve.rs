@@ -251,6 +251,23 @@ impl Log {
         (fits && builder.try_push(&wire).is_ok()).then(|| builder.finish(seq))
     }
 
+    /// Encodes the entry with this number as `PART` bodies of at most `room` bytes.
+    pub(crate) fn parts_of(
+        &self,
+        owner: LifeId,
+        seq: u64,
+        room: usize,
+        now: Time,
+    ) -> impl Iterator<Item = Vec<u8>> {
+        let mut sent = 0;
+        std::iter::from_fn(move || {
+            let builder = SegmentBuilder::new(owner, self.floor, seq - 1, false);
+            let (body, part_end, _) = self.cut(builder, (seq, sent), room, now)?;
+            sent = part_end;
+            Some(body)
+        })
+    }
+
     /// Whether there are entries with numbers in (from, to].
     pub(crate) fn has_entries(&self, from: u64, to: u64) -> bool {
         self.items.range((Excluded(from), Included(to))).next().is_some()

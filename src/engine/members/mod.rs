@@ -11,6 +11,7 @@ pub(in crate::engine) mod claim;
 pub(in crate::engine) mod committed;
 pub(in crate::engine) mod departed;
 pub(crate) mod distance;
+pub(in crate::engine) mod hosts;
 pub(in crate::engine) mod member;
 pub(in crate::engine) mod memory;
 pub(in crate::engine) mod oversized;
@@ -94,6 +95,8 @@ pub(in crate::engine) struct Members {
     pub banned: HashSet<String>,
     /// What the registry has shown about the members.
     pub registry: registry::Findings,
+    /// The hosts that elections watch.
+    pub hosts: hosts::Hosts,
     /// Lives whose latest claim is tracked: this node notes which peers know it. The value is the
     /// number of rumors that wait for that.
     pub tracked: HashMap<LifeId, u32>,
@@ -133,6 +136,7 @@ impl Members {
             vacated: HashSet::default(),
             expiries: BTreeSet::new(),
             banned: HashSet::default(),
+            hosts: hosts::Hosts::default(),
             registry: Default::default(),
             tracked: HashMap::default(),
             local_rtt_us: None,

@@ -7,7 +7,9 @@ use std::time::Duration;
 use crate::engine::context::Context;
 use crate::engine::log::serve::Receiver;
 use crate::engine::members::distance::RTT_UNMEASURED;
-use crate::engine::pace::controller::{Amount, BACKLOG_BYTES, Permit, SentRumor};
+use crate::engine::pace::controller::{
+    Amount, BACKLOG_BYTES, DATAGRAM_BURST_MAX, Permit, SentRumor,
+};
 use crate::engine::pace::timeouts::Wait;
 use crate::engine::rumor::batches::BatchRumors;
 use crate::engine::rumor::entries::News;
@@ -112,8 +114,8 @@ impl OwnEntries {
         self.sent = end;
     }
 
-    /// Sends an entry that flow control has held back to the nearest responsive successor on the
-    /// ring. It is one datagram, which is neither forwarded nor repeated: the rumor still follows.
+    /// Sends an entry that has not left in datagrams to the nearest responsive successor on the
+    /// ring. This copy is neither forwarded nor repeated: the rumor still follows.
     pub(super) fn push_to_one_peer(&self, cx: &mut Context, seq: u64) {
         if !is_spreading(cx) || self.pushed.contains(&seq) {
             return;
@@ -124,9 +126,17 @@ impl OwnEntries {
         };
         let successors = || cx.members.ring.after(cx.me());
         let peer = successors().find(keeps_it).or_else(|| successors().next());
-        let segment = cx.members.local().log.segment_of(cx.me(), seq, rumor_room(cx), cx.now);
-        if let (Some(to), Some(segment)) = (peer.and_then(|it| cx.members.target(it)), segment) {
-            cx.send_encoded(to, kind::RUMOR, &Rumor::encode(RingRange::NONE, &segment));
+        let Some(to) = peer.and_then(|it| cx.members.target(it)) else { return };
+        let log = &cx.members.local().log;
+        if let Some(segment) = log.segment_of(cx.me(), seq, rumor_room(cx), cx.now) {
+            return cx.send_encoded(to, kind::RUMOR, &Rumor::encode(RingRange::NONE, &segment));
+        }
+        // More would overflow the peer's socket buffer, and take other packets with it.
+        let fits = |bytes: usize| bytes <= DATAGRAM_BURST_MAX;
+        if log.entry(seq).is_some_and(|it| fits(it.value().len())) && fits(self.waiting_bytes(cx)) {
+            let room = rumor_room(cx).min(cx.outbox.room_to(to.nonce));
+            let parts: Vec<_> = log.parts_of(cx.me(), seq, room, cx.now).collect();
+            parts.iter().for_each(|part| cx.send_encoded(to, kind::PART, part));
         }
     }
 

@@ -3,8 +3,13 @@
 use std::fs::{File, OpenOptions};
 use std::io;
 use std::path::Path;
+use std::time::Duration;
 
+use crate::runtime::host::clock;
 use crate::runtime::host::fork::{self, FdGuard};
+
+/// Interval between attempts to take a lock.
+const POLL_INTERVAL: Duration = Duration::from_millis(2);
 
 /// A held lock. Dropping it closes the file, which releases the lock.
 #[derive(Debug)]
@@ -24,6 +29,19 @@ pub(crate) fn private_file() -> OpenOptions {
 }
 
 impl FileLock {
+    /// Like [`FileLock::try_new`], but keeps trying for `timeout`.
+    #[allow(clippy::disallowed_methods, reason = "polls for a lock that another process holds")]
+    pub(crate) fn wait(path: &Path, timeout: Duration) -> io::Result<Option<FileLock>> {
+        let deadline = clock::now() + timeout;
+        loop {
+            let lock = FileLock::try_new(path)?;
+            if lock.is_some() || deadline <= clock::now() {
+                return Ok(lock);
+            }
+            std::thread::sleep(POLL_INTERVAL);
+        }
+    }
+
     /// Locks the file at `path`, and creates it if needed. `None` if the lock has another holder.
     #[cfg(unix)]
     pub(crate) fn try_new(path: &Path) -> io::Result<Option<FileLock>> {

@@ -50,6 +50,8 @@ pub(crate) enum Input {
     GreetingRejected(SocketAddr),
     /// The wait for an echo of the host of this address ended.
     Echo { to: SocketAddr, is_answered: bool },
+    /// The state directory has got this ID.
+    DiskId(u64),
     /// It is time to check whether the host still has the advertised address.
     CheckAddress,
 }

@@ -29,6 +29,7 @@ use crate::runtime::net::udp::Udp;
 use crate::runtime::net::users::Users;
 use crate::runtime::net::{other_port, port_label, refusal};
 use crate::wire::packet;
+use crate::wire::proto::cluster_gossip::SavedElections;
 
 /// Time for which a process that has accepted a connection may show that it is another one: as long
 /// as the connection was allowed to take, within these limits. Short, because a member with too
@@ -62,8 +63,8 @@ pub(crate) struct Net {
     pub remembered: watch::Sender<Option<Remembered>>,
     pub sidecar: Arc<Sidecar>,
     pub users: Arc<Users>,
-    /// Whether a connection that a firewall rejects is reported as silent instead of refused.
-    pub verifies_refusals: bool,
+    /// The changes to the elections that are not saved yet.
+    pub unsaved: watch::Sender<Option<SavedElections>>,
     /// Results that were known at once. The engine gets them after the drain.
     pub pending: Vec<Input>,
 }
@@ -192,6 +193,10 @@ impl Io for Net {
         self.remembered.send_replace(Some(state));
     }
 
+    fn save_elections(&mut self, change: SavedElections) {
+        self.unsaved.send_modify(|unsaved| unsaved.get_or_insert_default().merge_newer(change));
+    }
+
     fn is_own(&mut self, address: SocketAddr) {
         let ip = address.ip();
         // The system takes the unspecified address for this host.
@@ -227,7 +232,7 @@ impl Io for Net {
         };
         self.stats.tcp_probes.one();
         let (inbox, sidecar) = (self.inbox.clone(), self.sidecar.clone());
-        let (verifies_refusals, users) = (self.verifies_refusals, self.users.clone());
+        let users = self.users.clone();
         self.tasks.spawn(async move {
             // An error means that the node has ended.
             let report = async |input| _ = inbox.send(input).await;
@@ -235,8 +240,7 @@ impl Io for Net {
             let connection = match reach(address, timeout).await {
                 Ok(connection) => connection,
                 Err(failure) => {
-                    let is_rejected = verifies_refusals
-                        && failure.1.kind() == io::ErrorKind::ConnectionRefused
+                    let is_rejected = failure.1.kind() == io::ErrorKind::ConnectionRefused
                         && !Box::pin(refusal::is_port_closed(address, timeout)).await;
                     let input = if is_rejected {
                         connected(Reached::Silent)
@@ -256,7 +260,7 @@ impl Io for Net {
             }
             // A paused node cannot close the connection itself. Members are not judged by a label.
             let to_anyone = packet::head_of(&greeting).filter(|head| head.target == LifeId::NONE);
-            if users.is_apart(to, &greeting)
+            if users.is_apart(Protocol::TCP, to, &greeting)
                 || to_anyone.is_some_and(|head| port_label::is_of_other_cluster(to, head.cluster))
             {
                 return report(connected(Reached::Other)).await;

@@ -72,6 +72,12 @@ pub(super) fn is_of_other_cluster(address: SocketAddr, cluster: u32) -> bool {
     is_foreign(ip) || is_foreign(Ipv4Addr::UNSPECIFIED.into()) && is_local()
 }
 
+/// Whether the label of a loopback address has the cluster with this tag.
+pub(super) fn is_of_cluster(address: SocketAddr, cluster: u32) -> bool {
+    let has_it = |ip| connect(ip, address.port(), &cluster.to_string()).is_ok();
+    has_it(address.ip()) || has_it(Ipv4Addr::UNSPECIFIED.into())
+}
+
 /// Whether a private node of this host is at `address`.
 pub(super) fn is_private(address: SocketAddr) -> bool {
     connect(address.ip(), address.port(), PRIVATE).is_ok()

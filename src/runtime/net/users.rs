@@ -21,7 +21,7 @@ use crate::error::{Error, Result, Status};
 use crate::lock::Mutex;
 use crate::model::{LifeId, SealMode};
 use crate::runtime::host::clock;
-use crate::runtime::net::port_label::{is_of_other_cluster, is_private};
+use crate::runtime::net::port_label::{is_of_cluster, is_of_other_cluster, is_private};
 use crate::runtime::net::socket_owner::{User, of_receiver};
 use crate::time::Time;
 use crate::wire::packet;
@@ -87,30 +87,33 @@ impl Users {
 
     /// Whether the node takes a connection.
     pub(crate) fn accepts_connection(&self, from: SocketAddr, at: SocketAddr) -> bool {
-        !self.applies_to(from)
-            || of_receiver(Protocol::TCP, at, from).is_none_or(|user| self.answers(user))
+        // Workers that drop their privileges after `join` connect as the new user.
+        let is_accepted = |user| self.answers(user) || Some(user) == current_user(at);
+        !self.applies_to(from) || of_receiver(Protocol::TCP, at, from).is_none_or(is_accepted)
     }
 
     /// Whether the node may send a packet. A closed port may get any, so that it can refuse it.
     pub(crate) fn may_send(&self, protocol: Protocol, to: SocketAddr, packet: &[u8]) -> bool {
         let is_search = || packet::head_of(packet).is_none_or(|head| head.target == LifeId::NONE);
-        // Root's applications are strangers too, so root is answered but never searched for.
-        !self.applies_to(to)
-            || self
-                .cached_owner(protocol, to)
-                .is_none_or(|user| Some(user) == self.only || self.answers(user) && !is_search())
+        if to.ip().is_loopback() && is_search() {
+            return !self.is_apart(protocol, to, packet);
+        }
+        !self.applies_to(to) || self.cached_owner(protocol, to).is_none_or(|it| self.answers(it))
     }
 
-    /// Whether the listener at `to` and this node refuse each other. Records the reason.
-    pub(crate) fn is_apart(&self, to: SocketAddr, greeting: &[u8]) -> bool {
+    /// Whether the process at `to` and this node refuse each other. Records the reason.
+    pub(crate) fn is_apart(&self, protocol: Protocol, to: SocketAddr, packet: &[u8]) -> bool {
         let Some(own) = self.own.filter(|_| to.ip().is_loopback()) else { return false };
-        let Some(user) = self.cached_owner(Protocol::TCP, to) else { return false };
+        let Some(user) = self.cached_owner(protocol, to) else { return false };
+        let head = packet::head_of(packet);
+        // Root's applications are strangers too, so root is answered but never searched for.
+        let is_answer = self.answers(user) && head.is_some_and(|it| it.target != LifeId::NONE);
+        let refuses = self.only.is_some_and(|only| user != only) && !is_answer;
         let is_refused = user != own && own != ROOT && is_private(to);
-        if !is_refused && self.may_send(Protocol::TCP, to, greeting) {
+        if !refuses && !is_refused {
             return false;
         }
-        let head = packet::head_of(greeting);
-        let is_same_cluster = head.is_some_and(|head| !is_of_other_cluster(to, head.cluster));
+        let is_same_cluster = head.is_some_and(|head| is_of_cluster(to, head.cluster));
         let text = format!(
             "the process at {to} belongs to another user (UID {user}), and without a secret a node \
              accepts only its own user's processes. To connect them, run both as one user, or give \
@@ -157,13 +160,16 @@ fn owner(address: SocketAddr) -> Option<User> {
     of_receiver(Protocol::UDP, address, address)
 }
 
+/// The owner of a socket that this process opens now, on the interface of `near`.
+fn current_user(near: SocketAddr) -> Option<User> {
+    let socket = std::net::UdpSocket::bind((near.ip(), 0)).ok()?;
+    owner(socket.local_addr().ok()?)
+}
+
 /// Whether the node at `address` is private, and does not answer this process.
 pub(crate) fn refuses_this_process(address: SocketAddr) -> bool {
-    let own = || {
-        let socket = std::net::UdpSocket::bind((address.ip(), 0)).ok()?;
-        owner(socket.local_addr().ok()?)
-    };
-    is_private(address) && own().is_some_and(|own| own != ROOT && Some(own) != owner(address))
+    let is_stranger = |own| own != ROOT && Some(own) != owner(address);
+    is_private(address) && current_user(address).is_some_and(is_stranger)
 }
 
 /// The addresses of a seed on loopback.

@@ -83,6 +83,9 @@ async fn end_node(shared: Arc<Shared>, tasks: Arc<Tasks>) {
     if let Ok(Some(write)) = caught(|| shared.remember()) {
         let _ = timeout(state_file::DISK_WAIT, write.ended()).await;
     }
+    if let Some(save) = shared.save_elections() {
+        let _ = timeout(state_file::DISK_WAIT, save.ended()).await;
+    }
     if let Some(file) = &shared.shared_file {
         file.supervise(&shared.store, &file.save_last(&shared.store)).await;
     }

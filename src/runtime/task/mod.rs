@@ -6,6 +6,7 @@
 
 pub(crate) mod dispatcher;
 pub(crate) mod driver;
+pub(crate) mod election_file;
 pub(crate) mod keys_file;
 pub(crate) mod node_core;
 pub(crate) mod open;

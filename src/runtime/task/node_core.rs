@@ -25,6 +25,7 @@ use crate::runtime::net::inbox::Input;
 use crate::runtime::net::io::Net;
 use crate::runtime::net::stats::Stats;
 use crate::runtime::task::dispatcher::{AtEnd, Dispatcher};
+use crate::runtime::task::election_file::ElectionFile;
 use crate::runtime::task::shared_file::{EXIT_SAVE_WAIT, SharedFile};
 use crate::runtime::task::state_file::{self, StateFile};
 use crate::runtime::task::stderr;
@@ -60,6 +61,7 @@ pub(crate) struct Core {
     pub net: Net,
     pub address: AddressPolicy,
     pub state_file: Option<Arc<StateFile>>,
+    pub election_file: Option<Arc<ElectionFile>>,
     /// Total sleep of the host when the engine last worked.
     pub asleep: Duration,
     /// Time since which each turn has left datagrams in the socket.
@@ -162,6 +164,7 @@ impl Core {
             Input::Beacon { from, bytes } => self.engine.handle_beacon(now, from, &bytes),
             Input::Networks(fault) => self.engine.handle_networks(now, fault),
             Input::OwnAddress(address) => self.engine.handle_own_address(now, address),
+            Input::DiskId(id) => self.engine.handle_disk_id(now, id),
             Input::CheckAddress => {
                 if let Some(decision) = self.address.check(&store.members) {
                     self.advertise(store, now, decision);
@@ -579,6 +582,11 @@ impl Shared {
         Some(file.write(self.store.clone(), state, true))
     }
 
+    /// Starts the last save of the elections, if they have unsaved changes.
+    pub(crate) fn save_elections(&self) -> Option<Job<u64>> {
+        self.core.lock().as_ref()?.election_file.as_ref()?.save()
+    }
+
     /// Calls `call` once nothing of the node runs any more, perhaps at once. For one caller.
     pub(crate) fn when_ended(&self, call: AtEnd) {
         {
@@ -658,6 +666,9 @@ impl Tenant for Shared {
         }
         if let Some(write) = self.remember() {
             write.wait(state_file::DISK_WAIT);
+        }
+        if let Some(save) = self.save_elections() {
+            save.wait(state_file::DISK_WAIT);
         }
     }
 

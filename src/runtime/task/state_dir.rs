@@ -12,6 +12,7 @@ use std::fs::{self, DirBuilder, File};
 use std::io;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
 use etcetera::BaseStrategy;
@@ -32,6 +33,7 @@ use crate::time::Time;
 const OFF: &str = "off";
 
 pub(crate) const SHARED_FILE: &str = "shared";
+const ELECTION_FILE: &str = "elections";
 const LABELS: &str = "labels";
 
 /// The file whose modification time says when a synced node last used the directory.
@@ -88,6 +90,11 @@ fn last_use(directory: &Path) -> Option<SystemTime> {
     used.and_then(|used| used.modified()).ok()
 }
 
+fn has_values(directory: &Path) -> bool {
+    let mut files = fs::read_dir(directory).into_iter().flatten().flatten();
+    files.any(|file| file.file_name().to_string_lossy().starts_with(SHARED_FILE))
+}
+
 /// The cluster name as the start of a directory name. The hash after it keeps names apart.
 fn name_prefix(cluster: &str) -> String {
     let is_plain = |c: char| c.is_ascii_alphanumeric() || c == '-';
@@ -123,7 +130,8 @@ fn scope(is_loopback: bool) -> &'static str {
 /// What [`StateDir::find`] has found.
 pub(crate) struct Found {
     pub disk: StateDisk,
-    pub directory: Option<StateDir>,
+    /// With a `shared_file`, only elections use it.
+    pub directory: Option<Arc<StateDir>>,
     /// A warning if the node starts empty beside a directory of the same cluster name.
     pub notice: Option<String>,
 }
@@ -134,10 +142,10 @@ impl StateDir {
     /// # Errors
     /// `BadSetting`: an explicit `state_dir` cannot be used.
     pub(crate) fn find(settings: &Settings, local: SocketAddr) -> Result<Found> {
-        let without = |disk| Ok(Found { disk, directory: None, notice: None });
+        let for_values = |disk| if settings.has_shared_file() { StateDisk::Unused } else { disk };
+        let without = |disk| Ok(Found { disk: for_values(disk), directory: None, notice: None });
         let is_explicit = !settings.state_dir.is_empty();
         if settings.observer
-            || settings.has_shared_file()
             || settings.state_dir == OFF
             || settings.bind_ports().is_none() && !is_explicit
         {
@@ -150,7 +158,8 @@ impl StateDir {
         let is_labeled =
             |path: &&PathBuf| labels.iter().any(|it| path.join(LABELS).join(it).exists());
         let mut labeled = known.iter().filter(is_labeled);
-        let (existing, duplicates) = (labeled.next(), labeled.cloned().collect());
+        let existing = labeled.next();
+        let duplicates: Vec<PathBuf> = labeled.cloned().collect();
         let prefix = name_prefix(&settings.cluster);
         let new = || root.join(format!("{prefix}{}.{}", scope(is_loopback), &labels[0][..12]));
         let path = existing.cloned().unwrap_or_else(new);
@@ -172,20 +181,27 @@ impl StateDir {
         let has_name = |other: &&PathBuf| {
             other.file_name().is_some_and(|name| name.to_string_lossy().starts_with(&prefix))
         };
-        let notice = known.iter().find(has_name).filter(|_| existing.is_none()).map(|other| {
+        let starts_empty = existing.is_none() && !settings.has_shared_file();
+        let other = known.iter().filter(has_name).find(|other| starts_empty && has_values(other));
+        let notice = other.map(|other| {
             format!(
                 "this node does not load the shared values in {other:?}, because that cluster had \
                  another secret, other seeds or another network; `cluster-gossip state` lists such \
                  directories"
             )
         });
-        let directory = Some(StateDir { path, is_loopback, duplicates, noted: Mutex::default() });
-        Ok(Found { disk, directory, notice })
+        let directory = StateDir { path, is_loopback, duplicates, noted: Mutex::default() };
+        Ok(Found { disk: for_values(disk), directory: Some(Arc::new(directory)), notice })
     }
 
     /// The data file of the shared values.
     pub(crate) fn shared_file(&self) -> PathBuf {
         self.path.join(SHARED_FILE)
+    }
+
+    /// The file of the elections.
+    pub(crate) fn election_file(&self) -> PathBuf {
+        self.path.join(ELECTION_FILE)
     }
 
     /// Moves all labels of a duplicate to this directory, which has taken its values.

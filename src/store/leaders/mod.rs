@@ -17,7 +17,7 @@ use crate::error::{Error, Result, Status};
 use crate::lock::Mutex;
 use crate::model::event::{kind, leadership};
 use crate::model::keys::{LEAD_PREFIX, check_election, lead_key};
-use crate::model::{JobOptions, LeaderOptions, LifeId};
+use crate::model::{JobOptions, LeaderOptions, LifeId, VOTERS_MAX};
 use crate::store::entries::entry::EntryView;
 use crate::store::events::queue::Note;
 pub use crate::store::leaders::failures::JobFailure;
@@ -201,6 +201,19 @@ pub struct Candidate {
     pub term: u64,
     /// What decides between it and other candidates.
     pub rivalry: Rivalry,
+    /// What it knows of the election's past.
+    pub history: History,
+}
+
+/// The fields of a candidacy that tell a restart from a first start.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct History {
+    /// The ID of the member's state directory, or 0.
+    pub disk_id: u64,
+    /// The election has not had members on a majority of the seed hosts yet.
+    pub is_provisional: bool,
+    /// The voters in its state directory, until it has a voter configuration.
+    pub saved_voters: Option<proto::SavedVoters>,
 }
 
 /// The fields of a candidacy that order the candidates, and that resolve a split brain in an
@@ -239,12 +252,17 @@ impl Store {
         };
         let proto::Candidacy { side, highest_term, failed_term, .. } = read;
         let rivalry = Rivalry { side, highest_term, failed_term };
+        let proto::Candidacy { disk_id, is_provisional, saved_voters, .. } = read;
+        let fits =
+            |saved: &proto::SavedVoters| saved.current.len().max(saved.next.len()) <= VOTERS_MAX;
+        let history = History { disk_id, is_provisional, saved_voters: saved_voters.filter(fits) };
         let member = self.members.get(view.entry.head().life.nonce)?;
         (read.term < COUNTER_LIMIT).then_some(Candidate {
             member,
             options,
             term: read.term,
             rivalry,
+            history,
         })
     }
 
@@ -290,12 +308,23 @@ impl Store {
         now: Time,
         key: &str,
         options: LeaderOptions,
-        (term, rivalry): (u64, Rivalry),
+        (term, rivalry, history): (u64, Rivalry, History),
     ) -> Result<u64> {
         let Rivalry { side, highest_term, failed_term } = rivalry;
         let (quorum, lease_ms) = (options.wire_quorum(), options.lease.as_millis() as u32);
-        let value = proto::Candidacy { quorum, lease_ms, term, side, highest_term, failed_term }
-            .encode_to_vec();
+        let History { disk_id, is_provisional, saved_voters } = history;
+        let value = proto::Candidacy {
+            quorum,
+            lease_ms,
+            term,
+            side,
+            highest_term,
+            failed_term,
+            disk_id,
+            is_provisional,
+            saved_voters,
+        }
+        .encode_to_vec();
         self.set_reserved(now, key, SetRequest::if_changed(TYPE_URL, &value))
     }
 

@@ -7,6 +7,7 @@ use std::net::SocketAddr;
 use std::sync::atomic::Ordering::Relaxed;
 
 use crate::error::{Error, Result, Status};
+use crate::model::keys::TOPIC_PREFIX;
 use crate::model::{PUBLISHER_TAG, SealMode};
 use crate::store::Store;
 use crate::time::Time;
@@ -49,9 +50,22 @@ impl Store {
             return false;
         }
         let has_departed = || self.members.list(true).iter().any(|it| !it.status.is_present());
-        let is_lost =
-            !self.hub.has_any_listener() && self.members.arrived() <= 1 && !has_departed();
+        let is_alone = || self.members.arrived() <= 1 && !has_departed();
+        let is_lost = !self.hub.has_any_listener() && (is_alone() || self.is_among_lost_jobs());
         flag.fetch_and(is_lost, Relaxed) && is_lost
+    }
+
+    /// Whether a seed has rejected this node, and it has met only processes of its own host that do
+    /// not listen either. Jobs with the same wrong secret find each other.
+    fn is_among_lost_jobs(&self) -> bool {
+        let is_on_one_host = || {
+            let members = self.members.list(true);
+            members.windows(2).all(|pair| pair[0].address.ip() == pair[1].address.ip())
+        };
+        let is_rejected = self.messages.rejected_by.lock().is_some();
+        is_rejected
+            && is_on_one_host()
+            && self.get_prefix(Time::default(), None, TOPIC_PREFIX, true).is_empty()
     }
 
     /// Handles a message without receivers, and warns at most once.

@@ -84,7 +84,7 @@ pub struct Ballot {
     pub lives: ::prost::alloc::vec::Vec<u64>,
 }
 /// The value under cluster:lead/NAME: the member is a candidate under that name.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+#[derive(Clone, PartialEq, ::prost::Message)]
 pub struct Candidacy {
     /// Number of candidates that must grant a lease. 0: there is no vote. 2^32 - 1: automatic.
     #[prost(uint32, tag = "1")]
@@ -104,4 +104,58 @@ pub struct Candidacy {
     /// The last term in which the member's job failed with the retry option, or 0.
     #[prost(uint64, tag = "6")]
     pub failed_term: u64,
+    /// The ID of the member's state directory, or 0.
+    #[prost(fixed64, tag = "7")]
+    pub disk_id: u64,
+    /// Under cluster:poll/NAME: the election has not had members on a majority of the seed hosts yet.
+    #[prost(bool, tag = "8")]
+    pub is_provisional: bool,
+    /// The voters in the member's state directory, until it has a voter configuration.
+    #[prost(message, optional, tag = "9")]
+    pub saved_voters: ::core::option::Option<SavedVoters>,
+}
+/// The hosts of a voter configuration, with one item for each voter.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct SavedVoters {
+    /// The version of the configuration.
+    #[prost(uint64, tag = "1")]
+    pub term: u64,
+    #[prost(uint64, tag = "2")]
+    pub changes: u64,
+    #[prost(message, repeated, tag = "3")]
+    pub current: ::prost::alloc::vec::Vec<VoterHost>,
+    /// Empty except in a joint configuration.
+    #[prost(message, repeated, tag = "4")]
+    pub next: ::prost::alloc::vec::Vec<VoterHost>,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct VoterHost {
+    /// The voter's IP address and port. Empty if it is unknown.
+    #[prost(string, tag = "1")]
+    pub address: ::prost::alloc::string::String,
+    /// The ID of its state directory, which survives a new address, or 0.
+    #[prost(fixed64, tag = "2")]
+    pub disk_id: u64,
+}
+/// The file `elections` in a state directory.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct SavedElections {
+    /// A random number that identifies the directory.
+    #[prost(fixed64, tag = "1")]
+    pub disk_id: u64,
+    /// The highest term of any election.
+    #[prost(uint64, tag = "2")]
+    pub highest_term: u64,
+    #[prost(message, repeated, tag = "3")]
+    pub elections: ::prost::alloc::vec::Vec<SavedElection>,
+}
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct SavedElection {
+    #[prost(string, tag = "1")]
+    pub name: ::prost::alloc::string::String,
+    /// A hash of the seeds. The voters do not apply to a node with other seeds.
+    #[prost(fixed64, tag = "2")]
+    pub seeds_hash: u64,
+    #[prost(message, optional, tag = "3")]
+    pub voters: ::core::option::Option<SavedVoters>,
 }

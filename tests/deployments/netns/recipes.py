@@ -236,7 +236,8 @@ def compose() -> Lab:
 
 def compose_kill() -> Lab:
     with site("compose_kill", 3) as docker:
-        compose_scale(docker, 3, own(docker.file("keys", cluster_gossip.new_key()), 0o644))
+        keys = own(docker.file("keys", cluster_gossip.new_key()), 0o644)
+        compose_scale(docker, 3, keys, own(docker.folder("state"), 0o700, 10001, 10001))
 
         def leaders() -> list[Container]:
             return [container for container in docker.running() if container.lines("job starts")]

@@ -346,3 +346,18 @@ fn renewals_among_a_hundred_candidates_reach_only_the_voters() {
     assert!(succession(0, &mut world, leader) <= 100 * MS);
     must(0, check(&world));
 }
+
+#[test]
+fn rollout_from_no_quorum_waits_for_the_last_old_candidate() {
+    for seed in seeds(3) {
+        let (mut world, _) = elected(seed, 3, auto(SECOND).quorum(0));
+        for old in 0..3 {
+            newcomer(&mut world, auto(SECOND));
+            world.run(3 * SECOND);
+            assert!((old..3).contains(&the_leader(seed, &world)), "seed {seed}");
+            world.leave(old);
+        }
+        world.run(3 * SECOND);
+        assert_eq!(voter_count(&world, the_leader(seed, &world)), 3, "seed {seed}");
+    }
+}

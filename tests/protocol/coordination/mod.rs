@@ -10,6 +10,7 @@ mod leaders;
 mod lost_hosts;
 mod proofs;
 mod registry;
+mod restarts;
 mod roster;
 mod schedules;
 mod shared;

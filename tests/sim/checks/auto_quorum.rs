@@ -2,6 +2,7 @@
 //! in the [`Lineage`] of the election's terms.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
 use std::time::Duration;
 
 use cluster_gossip::model::keys::{lead_key, voter_key};
@@ -179,4 +180,18 @@ pub fn has_lost_majority(world: &World, node: &SimNode) -> bool {
     let sets = voters(node).into_iter().flat_map(Voters::sets);
     sets.into_iter().any(|set| 2 * set.iter().filter(|life| runs(**life)).count() <= set.len())
         && node.engine.explain_candidacy(AUTO).contains("cannot be reached")
+}
+
+/// Whether a node waits for silent hosts, and all of these really have no member.
+pub fn waits_for_lost_hosts(world: &World, node: &SimNode, election: &str) -> bool {
+    let why = node.engine.explain_candidacy(election);
+    let named: Vec<IpAddr> = why.split([' ', ',']).filter_map(|word| word.parse().ok()).collect();
+    let is_silent = |ip: &IpAddr| {
+        let last = world.nodes.iter().rfind(|other| other.address.ip() == *ip);
+        last.is_none_or(|last| {
+            let hides_refusal = node.proxy.is_some() || !node.settings.tcp_probes;
+            !last.takes_part() && (last.host_lost || last.port_taken || hides_refusal)
+        })
+    };
+    why.contains("cannot reach a majority") && !named.is_empty() && named.iter().all(is_silent)
 }

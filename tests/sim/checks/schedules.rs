@@ -170,12 +170,15 @@ impl Schedulers {
     }
 
     /// Checks that a run has succeeded since the recovery. The manual has two exceptions: most
-    /// voters have vanished, or the leader's clock is behind the record.
+    /// voters or hosts have vanished, or the leader's clock is behind the record.
     pub fn at_rest(&self, world: &World) -> Result<(), String> {
         let members = world.members().into_iter();
         let reasons: Vec<_> =
             members.map(|n| world.nodes[n].engine.explain_candidacy(NAME)).collect();
-        let lacks_voters = reasons.iter().all(|why| why.contains("cannot be reached"));
+        let lacks_voters = world.members().into_iter().zip(&reasons).all(|(node, why)| {
+            why.contains("cannot be reached")
+                || super::auto_quorum::waits_for_lost_hosts(world, &world.nodes[node], NAME)
+        });
         let waits_for_clock = world.members().into_iter().any(|number| {
             let node = &world.nodes[number];
             let leader = node.store.leader(world.now, NAME);

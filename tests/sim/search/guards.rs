@@ -110,7 +110,7 @@ const fn minimum(counter: Counter, mean: f64) -> Guard {
 const fn cap(excuse: Excuse) -> Guard {
     let share = match excuse {
         Excuse::TooFewCandidates | Excuse::MostVotersVanished | Excuse::NoSyncedContact => 0.1,
-        Excuse::VotersVanishedAndCrashed | Excuse::NoVoterRemains => 0.03,
+        Excuse::VotersVanishedAndCrashed | Excuse::NoVoterRemains | Excuse::HostsVanished => 0.03,
         Excuse::SenderCrashed => 0.05,
         Excuse::SenderLeftUnheard => 0.01,
     };
@@ -134,6 +134,7 @@ pub(super) const LEADERS: &[Guard] = &[
     cap(Excuse::MostVotersVanished),
     cap(Excuse::VotersVanishedAndCrashed),
     cap(Excuse::NoVoterRemains),
+    cap(Excuse::HostsVanished),
 ];
 
 pub(super) const MESSAGES: &[Guard] = &[

@@ -6,6 +6,7 @@ use std::time::Duration;
 use cluster_gossip::model::{Clocks, LeaderOptions};
 use cluster_gossip::store::leaders::Seat;
 use cluster_gossip::time::Time;
+use cluster_gossip::wire::proto::cluster_gossip::SavedElections;
 use cluster_gossip::{Result, Status};
 
 use super::{START, SimNode, World};
@@ -39,6 +40,14 @@ impl SimNode {
 }
 
 impl World {
+    /// Gives a new process a state directory: that of the process `former`, or else an empty one.
+    pub fn mount(&mut self, node: usize, former: Option<usize>) {
+        let empty = SavedElections { disk_id: self.nodes[node].nonce.0, ..Default::default() };
+        let saved = former.map_or(empty, |former| self.nodes[former].elections.clone());
+        self.nodes[node].elections = saved.clone();
+        self.call(node, |engine, _| engine.restore_elections(saved));
+    }
+
     /// Stands as a candidate, as the host of a node.
     pub fn stand(&mut self, node: usize, name: &str, options: LeaderOptions) -> Result<()> {
         let (seat, clocks) = (

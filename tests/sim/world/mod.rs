@@ -27,6 +27,7 @@ use cluster_gossip::engine::{
 use cluster_gossip::model::event::kind;
 use cluster_gossip::model::{LifeId, SealMode};
 use cluster_gossip::time::Time;
+use cluster_gossip::wire::proto::cluster_gossip::SavedElections;
 use cluster_gossip::wire::{packet, sealed};
 use hashbrown::HashMap;
 use rand::rngs::SmallRng;
@@ -936,6 +937,7 @@ struct Outgoing {
     listen: Option<Vec<u16>>,
     beacons: Vec<Vec<u8>>,
     remembered: Vec<Remembered>,
+    saved_elections: Vec<SavedElections>,
     connect: Vec<(SocketAddr, Duration, Vec<u8>)>,
     echo: Vec<(SocketAddr, Duration)>,
 }
@@ -997,6 +999,9 @@ impl Io for Gather<'_> {
     }
     fn remember(&mut self, state: Remembered) {
         self.out.remembered.push(state);
+    }
+    fn save_elections(&mut self, change: SavedElections) {
+        self.out.saved_elections.push(change);
     }
     fn salt(&mut self) -> Option<u64> {
         Some(self.now.since(START).as_secs() << 32 | u64::from(self.rng.random::<u32>()))

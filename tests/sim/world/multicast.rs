@@ -12,6 +12,7 @@ impl World {
     pub(super) fn after_search(&mut self, number: usize, out: &mut Outgoing) {
         let node = &mut self.nodes[number];
         node.remembered.append(&mut out.remembered);
+        out.saved_elections.drain(..).for_each(|change| node.elections.merge_newer(change));
         if let Some(ports) = out.listen.take() {
             node.listens = ports;
         }

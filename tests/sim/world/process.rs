@@ -16,6 +16,7 @@ use cluster_gossip::store::leaders::Seat;
 use cluster_gossip::store::{SetRequest, Store, Waker};
 use cluster_gossip::time::Time;
 use cluster_gossip::wire::frame::Record;
+use cluster_gossip::wire::proto::cluster_gossip::SavedElections;
 use cluster_gossip::wire::value::{Plain, encode};
 use rand::Rng;
 
@@ -163,6 +164,8 @@ pub struct SimNode {
     pub beacons: u64,
     /// Each content that it has written to its state file.
     pub remembered: Vec<Remembered>,
+    /// The elections in its state directory; see [`World::mount`].
+    pub elections: SavedElections,
     /// Maximum number of packets that one wake-up has sent.
     pub largest_burst: usize,
     /// Milliseconds that its wall clock is behind.
@@ -398,6 +401,7 @@ impl World {
             listens: Vec::new(),
             beacons: 0,
             remembered: Vec::new(),
+            elections: SavedElections::default(),
             largest_burst: 0,
             back_ms: start.back_ms,
             clock_rate: 1.0,

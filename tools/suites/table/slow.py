@@ -78,6 +78,7 @@ def deployments() -> list[Step]:
         python("actors", f"{test}actors.py", "build-go", lab),
         python("state", f"{test}state.py", "build build-rust", lab),
         python("users", f"{test}users.py", "build build-rust", lab),
+        python("elections", f"{test}elections.py", "build build-rust", lab),
         python("firewalls", f"{test}firewalls.py", "build", lab),
         python(
             "keyless",

@@ -171,20 +171,20 @@ class Members(Elections):
         self,
         name: str,
         *,
-        quorum: Quorum = 0,
+        quorum: Quorum = "auto",
         lease: Seconds = 3,
         timeout: Optional[Seconds] = None,
     ) -> Lead:
         """Stands as a candidate. ``with`` waits until this node leads, and resigns at its end.
 
-        There are never two leaders while fewer than twice ``quorum`` candidates run. With 0, each
-        side of a partition has one. ``timeout`` and the errors are as in :meth:`wait_for_members`.
+        With a number as ``quorum``, fewer than twice as many candidates may run. With 0, each side
+        of a partition has a leader. ``timeout`` and the errors are as in :meth:`wait_for_members`.
         When the term ends, ``async with`` cancels its task and raises :class:`LeaseLostError`.
 
         The block is the work of a leader job: :meth:`leave` ends the term and waits for the block,
         and never releases the lease while the block runs.
 
-        Prefer :meth:`run_as_leader`, which campaigns again and defaults to ``quorum="auto"``.
+        Prefer :meth:`run_as_leader`, which campaigns again.
         """
         arguments = election(name, quorum, lease)
         return Lead(Candidacy(self, _calls.gossip_watch_leader, *arguments), name, timeout)

@@ -227,11 +227,7 @@ class State(Subscribing):
         changed: Optional[Callback] = None,
         removed: Optional[Callback] = None,
     ) -> View[str]:
-        """Like :meth:`view`, for :meth:`shared_entries`: one row for each key, of any writer.
-
-        The callbacks can run before the node is synced, when :meth:`shared_value` still returns its
-        default. Use the change's value, or call :meth:`wait_synced` first.
-        """
+        """Like :meth:`view`, for :meth:`shared_entries`: one row for each key, of any writer."""
         return SharedView(self, prefix)._start(added, changed, removed)
 
     # ---- merged values

@@ -18,7 +18,7 @@ pub struct Job {
     /// Number of candidates that must agree, or `auto` for a majority that follows the candidates.
     ///
     /// With 0 there is no vote, so each side of a network partition runs the program.
-    #[arg(long, value_name = "N", default_value = "0", allow_negative_numbers = true)]
+    #[arg(long, value_name = "N", default_value = "auto", allow_negative_numbers = true)]
     #[arg(value_parser = quorum)]
     pub(super) quorum: usize,
     /// Duration of the lease, from 500ms to 60s. A leader that cannot renew it stops the program.

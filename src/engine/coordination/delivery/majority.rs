@@ -2,7 +2,7 @@
 //!
 //! Suppose that A is cut off from B and C, and declares both dead. They may still be running, so
 //! they count until they have terminated. Hosts count rather than members, because A may have more
-//! workers than B and C together.
+//! workers than B and C together. If A restarts meanwhile, only its seeds still show B and C.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, SocketAddr};
@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use crate::engine::context::Context;
 use crate::engine::coordination::confirmation::names;
+use crate::engine::members::hosts::rule::Presence;
 use crate::engine::membership::{deaths, removal};
 use crate::model::{Claim, LifeId};
 use crate::time::Time;
@@ -28,6 +29,8 @@ pub(super) struct Hosts {
     units: Vec<Unit>,
     /// "hosts", or "members" if there is only one host.
     noun: &'static str,
+    /// The silent seed hosts, if they outnumber the hosts that hold the entry.
+    silent_seeds: Vec<String>,
 }
 
 /// The dead members that may be running behind a partition.
@@ -58,6 +61,14 @@ fn drop_outlived(units: &mut Vec<Unit>, now: Time, grace: Duration) {
     }
 }
 
+/// The silent seed hosts, if there are more than `holding`.
+fn silent_seeds(cx: &Context, holding: usize) -> Vec<String> {
+    let hosts = &cx.members.hosts;
+    let silent = hosts.seeds.iter().filter(|it| hosts.presence(it, cx.now) == Presence::Hidden);
+    let silent: Vec<String> = silent.map(ToString::to_string).collect();
+    if silent.len() > holding { silent } else { Vec::new() }
+}
+
 impl Hosts {
     /// `others`: the other present members. `holds`: whether one of them holds the entry.
     pub(super) fn count(
@@ -85,7 +96,9 @@ impl Hosts {
         }
         let mut units: Vec<Unit> = units.into_values().collect();
         drop_outlived(&mut units, cx.now, cx.settings.departed_grace);
-        Hosts { units, noun: if ips.len() == 1 { "members" } else { "hosts" } }
+        let holding = if ips.len() == 1 { 1 } else { units.iter().filter(|it| it.holds).count() };
+        let silent_seeds = silent_seeds(cx, holding);
+        Hosts { units, noun: if ips.len() == 1 { "members" } else { "hosts" }, silent_seeds }
     }
 
     fn holding(&self) -> usize {
@@ -93,11 +106,19 @@ impl Hosts {
     }
 
     pub(super) fn has_majority(&self) -> bool {
-        self.units.is_empty() || 2 * self.holding() > self.units.len()
+        self.silent_seeds.is_empty()
+            && (self.units.is_empty() || 2 * self.holding() > self.units.len())
     }
 
     /// Says why there is no majority, and names the members that could complete it.
     pub(super) fn explain(&self, cx: &Context) -> String {
+        if !self.silent_seeds.is_empty() && 2 * self.holding() > self.units.len() {
+            return format!(
+                "the silent seed hosts {} outnumber the hosts that hold the entry; remove a host \
+                 that is gone for good from the seeds",
+                self.silent_seeds.join(", ")
+            );
+        }
         let lacking = self.units.iter().filter(|unit| !unit.holds);
         let has_dead = lacking.clone().any(|unit| unit.silent_since != Time::NEVER);
         let remedy = if has_dead { "; retire a dead member that is gone for good" } else { "" };

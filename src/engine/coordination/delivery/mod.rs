@@ -68,6 +68,13 @@ pub(crate) struct Deliveries {
     standstill: Option<Standstill>,
 }
 
+impl Holders {
+    /// Whether a majority of the hosts must hold the entry too.
+    pub(crate) fn counts_hosts(&self) -> bool {
+        matches!(self, Holders::All | Holders::Majority)
+    }
+}
+
 impl Deliveries {
     pub(crate) fn add(
         &mut self,
@@ -106,6 +113,11 @@ impl Deliveries {
     pub(crate) fn remove(&mut self, cx: &mut Context, id: u64) {
         self.open.retain(|delivery| delivery.id != id);
         self.schedule(cx);
+    }
+
+    /// Whether a wait needs a majority of the hosts.
+    pub(crate) fn counts_hosts(&self) -> bool {
+        self.open.iter().any(|delivery| delivery.holders.counts_hosts())
     }
 
     /// The lowest sequence number that a host waits for.
@@ -311,7 +323,7 @@ impl Delivery {
     /// The hosts of which a majority must hold the entry too, if the holders ask for that.
     fn hosts(&self, cx: &Context) -> Option<Hosts> {
         let count = || Hosts::count(cx, counting(cx), |life| self.proven.contains(&life));
-        matches!(self.holders, Holders::All | Holders::Majority).then(count)
+        self.holders.counts_hosts().then(count)
     }
 
     /// The end of a delivery that has too few holders without the members that refuse it.

@@ -10,14 +10,15 @@ use super::granter::round_time;
 use super::machine::State;
 use super::office::{Numbers, Office};
 use super::retirement::Retirement;
+use super::saved::Saved;
 use super::vote::Vote;
 use super::voter::Voter;
 use crate::engine::context::Context;
 use crate::engine::membership::local;
 use crate::error::{Error, Result, Status, shown};
 use crate::model::keys::voter_key;
-use crate::model::{LeaderOptions, NodeState};
-use crate::store::leaders::{Intent, Rivalry, leader_of};
+use crate::model::{LeaderOptions, LifeId, NodeState, VotersVersion};
+use crate::store::leaders::{History, Intent, Rivalry, leader_of};
 use crate::time::Time;
 use crate::wire::frame::{Lease, LeaseStep, VotersStep};
 
@@ -46,23 +47,39 @@ pub(super) struct Election {
     former: Option<Former>,
     claim: Claim,
     vote: Vote,
-    /// The lease in this node's voter entry, once that is published.
-    published_lease: Option<Duration>,
+    /// The lease and the history in this node's voter entry, once that is published.
+    published: Option<(Duration, History)>,
+    /// The configuration that is saved. `None` if the hosts of its voters may have changed.
+    saved_version: Option<VotersVersion>,
     /// Since when this candidate knows no leader, not counting the time between its candidacies.
     vacant_since: Option<Time>,
 }
 
+/// What this node tells the other candidates about its state directory.
+fn history(cx: &Context, voter: &Voter) -> History {
+    let saved_voters = voter.saved.as_ref().filter(|_| voter.machine.voters().is_empty());
+    History {
+        disk_id: cx.members.hosts.disk_id,
+        is_provisional: false,
+        saved_voters: saved_voters.cloned(),
+    }
+}
+
 impl Election {
-    pub(super) fn new(cx: &Context, name: &str, last_round: u64) -> Election {
+    pub(super) fn new(cx: &Context, name: &str, last_round: u64, saved: &Saved) -> Election {
+        let mut voter = Voter::new(cx, name, last_round);
+        voter.machine.granter.note_term(saved.highest_term(cx), LifeId::NONE);
+        voter.saved = saved.voters(cx, name).filter(|_| !cx.settings.has_registry());
         Election {
-            voter: Voter::new(cx, name, last_round),
+            voter,
             office: None,
             next: Time::default(),
             is_entered: false,
             former: None,
             claim: Claim::default(),
             vote: Vote::default(),
-            published_lease: None,
+            published: None,
+            saved_version: None,
             vacant_since: None,
         }
     }
@@ -93,17 +110,23 @@ impl Election {
     }
 
     /// The options of the current or last candidacy.
-    fn options(&self) -> Option<LeaderOptions> {
+    pub(super) fn options(&self) -> Option<LeaderOptions> {
         let current = self.office.as_ref().map(|office| office.options);
         current.or(self.former.map(|former| former.options))
     }
 
     /// Takes all steps that are possible now. An error has ended the candidacy.
-    pub(super) fn step(&mut self, cx: &mut Context, numbers: &mut Numbers) -> Result<()> {
+    pub(super) fn step(
+        &mut self,
+        cx: &mut Context,
+        numbers: &mut Numbers,
+        saved: &mut Saved,
+    ) -> Result<()> {
         // News make a step due. Other steps follow a frame, and the cached view is still valid.
         if self.next <= cx.clocks.steady {
             self.voter.refresh(cx);
             self.claim.observe(cx.clocks.steady, &self.voter.field);
+            self.saved_version = None;
         }
         if self.options().is_some_and(|options| !options.is_auto_quorum()) {
             self.voter.skip_recovery(cx);
@@ -119,7 +142,9 @@ impl Election {
         {
             office.on_lease_expired(cx);
         }
+        self.publish_history(cx);
         self.publish_voter(cx);
+        self.save(cx, numbers, saved);
         self.report_vacancy(cx);
         let step_at = *stepped.as_ref().unwrap_or(&Time::NEVER);
         self.next = self.voter.next_timeout().min(step_at).min(finish_at);
@@ -179,10 +204,16 @@ impl Election {
         })
     }
 
-    /// Publishes the candidacy.
+    /// Publishes the candidacy, unless it must wait for other candidates to go.
     fn enter(&mut self, cx: &mut Context) -> Result<()> {
         let Some(office) = &mut self.office else { return Ok(()) };
         let (now, options) = (cx.clocks.steady, office.options);
+        // In a rollout, the candidates without a quorum keep the election until they have gone.
+        if options.is_auto_quorum()
+            && self.voter.field.others.iter().any(|it| it.options.quorum == 0)
+        {
+            return Ok(());
+        }
         if let Some(conflict) = self.voter.field.conflict(options) {
             return Err(Error::new(Status::BadSetting, conflict));
         }
@@ -206,6 +237,7 @@ impl Election {
         let gap = resumed.map(|former| now.since(former.ended_at));
         self.vacant_since = self.vacant_since.zip(gap).map(|(since, gap)| since + gap);
         self.is_entered = true;
+        office.history = history(cx, &self.voter);
         cx.store.publish_schedule(cx.now, &office.seat, true);
         office.publish(cx);
         Ok(())
@@ -249,18 +281,56 @@ impl Election {
         let voters = self.voter.machine.voters();
         let mut options = self.options().unwrap_or_default();
         options.lease = options.lease.max(self.voter.peers.lease_of(voters.version.leader));
-        if voters.is_empty() || self.published_lease == Some(options.lease) {
+        if voters.is_empty() {
+            return;
+        }
+        self.voter.review_seed_hosts(cx);
+        let history =
+            History { is_provisional: !self.voter.is_established, ..history(cx, &self.voter) };
+        let entry = Some((options.lease, history.clone()));
+        if self.published == entry {
             return;
         }
         let key = voter_key(&self.voter.field.name);
-        if cx.store.publish_candidacy(cx.now, &key, options, (0, Rivalry::default())).is_ok() {
-            self.published_lease = Some(options.lease);
+        if cx
+            .store
+            .publish_candidacy(cx.now, &key, options, (0, Rivalry::default(), history))
+            .is_ok()
+        {
+            self.published = entry;
             local::drain(cx);
         }
     }
 
+    fn publish_history(&mut self, cx: &mut Context) {
+        let history = history(cx, &self.voter);
+        if let Some(office) = self.office.as_mut().filter(|_| self.is_entered)
+            && office.history != history
+        {
+            office.history = history;
+            office.publish(cx);
+        }
+    }
+
+    /// Saves a new term, and new voters. A registry makes the voters unnecessary.
+    fn save(&mut self, cx: &mut Context, numbers: &Numbers, saved: &mut Saved) {
+        if !saved.is_enabled() {
+            return;
+        }
+        let voter = &mut self.voter;
+        let version = voter.machine.voters().version;
+        let is_due = self.saved_version.replace(version) != Some(version)
+            && !voter.machine.voters().is_empty()
+            && !cx.settings.has_registry();
+        let voters = is_due
+            .then(|| voter.voters_to_save(cx))
+            .filter(|new| voter.saved.replace(new.clone()).as_ref() != Some(new));
+        let term = numbers.last_term().max(voter.machine.granter.highest());
+        saved.save(cx, &voter.field.name, term, voters);
+    }
+
     pub(super) fn unpublish_voter(&mut self, cx: &mut Context) {
-        if self.published_lease.take().is_some() {
+        if self.published.take().is_some() {
             // Fails only if this node has left or failed, and then nobody counts its entries.
             let _ = local::publish(cx, &voter_key(&self.voter.field.name), None);
         }

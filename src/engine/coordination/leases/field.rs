@@ -12,6 +12,14 @@ use crate::model::{Contact, LeaderOptions, LifeId, MemberStatus};
 use crate::store::leaders::Candidate;
 use crate::store::members::owners::score;
 
+/// Maximum number of names under which a node stands. Each costs packets of its own, and owners
+/// suit many keys better.
+pub(super) const NAMES_MAX: usize = 64;
+
+/// Maximum number of elections that a node remembers, including those in which it no longer
+/// campaigns. It bounds the memory of an application that uses each name once.
+pub(super) const ELECTIONS_MAX: usize = 4 * NAMES_MAX;
+
 /// A shorter lease is lost in the pauses of a busy host; nobody waits longer for a new leader.
 pub(super) const LEASES: RangeInclusive<Duration> =
     Duration::from_millis(500)..=Duration::from_secs(60);

@@ -11,6 +11,8 @@
 //! | [`voter`] | Sends and handles frames |
 //! | [`peers`] | Which participants have terminated |
 //! | [`fence`] | Keeps a node out that the registry has dropped |
+//! | [`rivals`] | Keeps a node out while silent hosts may have another leader |
+//! | [`saved`] | The highest term and the voters in the state directory |
 //! | [`selection`], [`placement`] | The leader's choice of voters |
 //! | [`retirement`] | A leaving voter's choice of a delegate |
 //! | [`machine`], [`granter`], [`quorum`], [`delegation`] | The model-checked safety rules |
@@ -30,11 +32,13 @@ mod peers;
 mod placement;
 mod quorum;
 mod retirement;
+mod rivals;
+mod saved;
 mod selection;
 mod vote;
 mod voter;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
@@ -49,18 +53,12 @@ use crate::store::leaders::Seat;
 use crate::store::news::News;
 use crate::time::Time;
 use crate::wire::frame::{DelegatedVotes, Lease, LeaseAnswer, VotedLease, VotersUpdate};
+use crate::wire::proto::cluster_gossip::SavedElections;
 use election::Election;
-use field::{LEASES, is_plausible};
+use field::{ELECTIONS_MAX, LEASES, NAMES_MAX, is_plausible};
 use office::{Numbers, Office};
 use retirement::Retirement;
-
-/// Maximum number of names under which a node stands. Each costs packets of its own, and owners
-/// suit many keys better.
-const NAMES_MAX: usize = 64;
-
-/// Maximum number of elections that a node remembers, including those in which it no longer
-/// campaigns. It bounds the memory of an application that uses each name once.
-const ELECTIONS_MAX: usize = 4 * NAMES_MAX;
+use saved::Saved;
 
 /// All elections in which this node campaigns, or has campaigned.
 #[derive(Debug, Default)]
@@ -70,6 +68,7 @@ pub(crate) struct Leases {
     /// The elections in which this leaving node has yet to delegate its vote.
     retiring: BTreeMap<String, Box<Retirement>>,
     numbers: Numbers,
+    saved: Saved,
     /// The highest round of any forgotten election. Round numbers must never repeat.
     last_round: u64,
 }
@@ -93,6 +92,21 @@ impl Leases {
     /// Whether this node has ever campaigned.
     pub(crate) fn is_active(&self) -> bool {
         !self.all.is_empty() || self.is_retiring()
+    }
+
+    /// Takes what the state directory holds. From then on, the elections save their changes.
+    pub(crate) fn restore(&mut self, saved: SavedElections) {
+        self.saved = Saved::new(saved);
+    }
+
+    /// The addresses whose hosts the elections with an automatic quorum depend on, besides the
+    /// seeds. `None` if there is no such election.
+    pub(crate) fn watched_addresses(&self) -> Option<BTreeSet<SocketAddr>> {
+        let is_auto =
+            |election: &&Election| election.options().is_some_and(|it| it.is_auto_quorum());
+        let mut elections = self.all.values().map(Box::as_ref).filter(is_auto).peekable();
+        elections.peek()?;
+        Some(elections.flat_map(|election| election.voter.watched_addresses()).collect())
     }
 
     fn offices(&self) -> impl Iterator<Item = &Office> {
@@ -174,7 +188,7 @@ impl Leases {
         let election = self.all.get_mut(&name).expect("the election was just added");
         election.office = Some(Office::new(seat, options, cx.clocks.steady));
         election.next = Time::default();
-        let result = election.step(cx, &mut self.numbers);
+        let result = election.step(cx, &mut self.numbers, &mut self.saved);
         self.schedule(cx);
         result
     }
@@ -192,7 +206,9 @@ impl Leases {
             self.last_round = self.last_round.max(election.voter.machine.last_round());
             election.unpublish_voter(cx);
         }
-        self.all.insert(name.to_owned(), Box::new(Election::new(cx, name, self.last_round)));
+        self.numbers.note_term(self.saved.highest_term(cx));
+        let election = Election::new(cx, name, self.last_round, &self.saved);
+        self.all.insert(name.to_owned(), Box::new(election));
     }
 
     /// Resigns, because the host has stopped its work. `why` is the error for hosts that wait.
@@ -202,7 +218,7 @@ impl Leases {
         {
             election.end_candidacy(cx, why, true);
             // Only a candidacy can fail.
-            let _ = election.step(cx, &mut self.numbers);
+            let _ = election.step(cx, &mut self.numbers, &mut self.saved);
             self.schedule(cx);
         }
     }
@@ -255,7 +271,7 @@ impl Leases {
         for election in self.all.values_mut() {
             if election.next <= cx.clocks.steady {
                 // The application reads the error from its seat.
-                let _ = election.step(cx, &mut self.numbers);
+                let _ = election.step(cx, &mut self.numbers, &mut self.saved);
             } else {
                 election.report_vacancy(cx);
             }
@@ -280,7 +296,7 @@ impl Leases {
         let is_banned = cx.store.members.is_banned(from) || cx.store.state() == NodeState::Banned;
         if let Some(election) = self.all.get_mut(name).filter(|_| !is_banned && from != cx.me()) {
             handler(cx, election);
-            let _ = election.step(cx, &mut self.numbers);
+            let _ = election.step(cx, &mut self.numbers, &mut self.saved);
             self.schedule(cx);
         }
     }
@@ -354,9 +370,11 @@ impl Leases {
     /// Handles the result of a TCP probe.
     pub(crate) fn on_connected(&mut self, cx: &Context, to: SocketAddr, reached: Reached) {
         self.retiring.values_mut().for_each(|one| one.on_connected(cx.now, to, reached));
-        if reached == Reached::Refused && cx.settings.tcp_probes {
-            self.all.values_mut().for_each(|one| one.voter.peers.on_refused(cx, to));
-        }
+    }
+
+    /// Notes that the process that had an address is gone.
+    pub(crate) fn on_vacated(&mut self, cx: &Context, address: SocketAddr) {
+        self.all.values_mut().for_each(|one| one.voter.peers.on_refused(cx, address));
     }
 
     /// Checks the state of each election, and that a timer is set for its next step.

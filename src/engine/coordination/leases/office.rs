@@ -11,7 +11,7 @@ use crate::error::{Error, shown};
 use crate::model::LeaderOptions;
 use crate::model::event::Level;
 use crate::model::keys::lead_key;
-use crate::store::leaders::{Intent, Rivalry, Seat, Tenure};
+use crate::store::leaders::{History, Intent, Rivalry, Seat, Tenure};
 use crate::time::Time;
 
 /// Terms that this node uses once, under whatever name.
@@ -21,6 +21,16 @@ pub(super) struct Numbers {
 }
 
 impl Numbers {
+    /// The last term that this node has used or noted.
+    pub(super) fn last_term(&self) -> u64 {
+        self.term
+    }
+
+    /// Keeps all later terms above `term`.
+    pub(super) fn note_term(&mut self, term: u64) {
+        self.term = self.term.max(term);
+    }
+
     /// A term above `known`. The wall clock keeps terms growing when all candidates restart.
     pub(super) fn next_term(&mut self, cx: &Context, known: u64) -> u64 {
         self.term = (self.term.max(known) + 1).max(cx.clocks.wall_us / 1000);
@@ -43,6 +53,7 @@ pub(super) struct Office {
     /// This candidacy has had a tenure.
     pub has_led: bool,
     rivalry: Rivalry,
+    pub history: History,
     /// A term that has ended, but stays published until its lease has run out.
     expiring_term: Option<u64>,
 }
@@ -58,6 +69,7 @@ impl Office {
             created_at: now,
             has_led: false,
             rivalry: Rivalry { side: (options.quorum == 0).then_some(0), ..Rivalry::default() },
+            history: History::default(),
             expiring_term: None,
         }
     }
@@ -179,7 +191,7 @@ impl Office {
             cx.now,
             &lead_key(&self.seat.name),
             self.options,
-            (term, self.rivalry),
+            (term, self.rivalry, self.history.clone()),
         ) {
             Ok(_) => local::drain(cx),
             Err(error) => cx.log(Level::Debug, || format!("cannot publish a candidacy: {error}")),

@@ -42,6 +42,8 @@ pub(super) struct Peer {
     pub is_candidate: bool,
     /// It has published that it holds a configuration.
     pub has_voters: bool,
+    /// The ID of its state directory, or 0.
+    disk_id: u64,
     liveness: Liveness,
     /// The registry lets this node count it as terminated for now. Unlike an exit, that ends when
     /// it is listed again, so other members are not told.
@@ -63,6 +65,10 @@ impl Peer {
     /// Whether it is present, and campaigns or holds a configuration.
     pub(super) fn participates(&self) -> bool {
         self.is_present() && (self.is_candidate || self.has_voters)
+    }
+
+    pub(super) fn is_unreachable(&self) -> bool {
+        matches!(self.liveness, Liveness::Unreachable(_))
     }
 
     fn is_terminated(&self) -> bool {
@@ -150,6 +156,14 @@ impl Peers {
         self.all.get(&life).is_some_and(Peer::is_present)
     }
 
+    pub(super) fn address(&self, life: LifeId) -> Option<SocketAddr> {
+        Some(self.all.get(&life)?.identity.as_ref()?.address)
+    }
+
+    pub(super) fn disk_id(&self, life: LifeId) -> u64 {
+        self.all.get(&life).map_or(0, |peer| peer.disk_id)
+    }
+
     pub(super) fn lease_max(&self) -> Duration {
         self.lease_max
     }
@@ -168,6 +182,7 @@ impl Peers {
             identity: None,
             is_candidate: false,
             has_voters: false,
+            disk_id: 0,
             liveness: Liveness::Suspect,
             is_unlisted: false,
             lease: self.lease_max,
@@ -197,6 +212,7 @@ impl Peers {
                 self.note_lease(other.options.lease);
                 let peer = self.track(other.life());
                 peer.lease = other.options.lease;
+                peer.disk_id = other.history.disk_id;
                 peer.is_candidate |= is_candidate;
                 peer.has_voters |= !is_candidate;
             }
@@ -303,9 +319,7 @@ impl Peers {
         voters: &'a Voters,
     ) -> impl Iterator<Item = (LifeId, &'a Peer)> {
         self.iter().filter(|(life, peer)| {
-            matches!(peer.liveness, Liveness::Unreachable(_))
-                && !peer.is_unlisted
-                && voters.contains(*life)
+            peer.is_unreachable() && !peer.is_unlisted && voters.contains(*life)
         })
     }
 
@@ -338,7 +352,7 @@ impl Peers {
     pub(super) fn on_refused(&mut self, cx: &Context, address: SocketAddr) {
         for peer in self.all.values_mut() {
             let was_there = peer.identity.as_ref().is_some_and(|known| known.address == address);
-            if was_there && matches!(peer.liveness, Liveness::Unreachable(_)) {
+            if was_there && peer.is_unreachable() {
                 let wait = peer.lease.max(cx.settings.join_retry_max);
                 peer.liveness = Liveness::Terminated(cx.clocks.steady + wait);
             }

@@ -21,8 +21,10 @@ pub(super) struct Evidence {
     pub participants: BTreeSet<LifeId>,
     /// Any lease that began before this node joined the election has expired.
     pub may_bootstrap: bool,
-    /// The registry suggests that the terminated voters have successors behind a partition.
+    /// The registry or a silent host suggests that the election goes on behind a partition.
     pub bars_recovery: bool,
+    /// Another side may elect a leader without the voters, so no number of grants is enough.
+    pub bars_majority: bool,
     /// The others may count this node as terminated, so a majority is not enough.
     pub needs_all: bool,
 }
@@ -43,8 +45,9 @@ impl Evidence {
         has_majority: impl Fn(&[LifeId]) -> bool,
     ) -> bool {
         let is_accounted_for = |life: &LifeId| grants(*life) || self.terminated.contains(life);
-        if self.needs_all
-            && !voters.sets().flatten().chain(&self.participants).all(is_accounted_for)
+        if self.bars_majority
+            || self.needs_all
+                && !voters.sets().flatten().chain(&self.participants).all(is_accounted_for)
         {
             return false;
         }

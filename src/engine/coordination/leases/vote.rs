@@ -85,9 +85,13 @@ impl Vote {
 
     fn evidence(&self, cx: &Context, voter: &Voter) -> Evidence {
         let now = cx.clocks.steady;
+        let leads = matches!(voter.machine.state(), State::Leading { .. });
+        let age = if leads { Duration::ZERO } else { voter.peers.lease_max() };
         Evidence {
             may_bootstrap: self.bootstrap_at(voter) <= now,
-            bars_recovery: self.awaits_registry(cx, voter),
+            bars_recovery: self.awaits_registry(cx, voter)
+                || !leads && voter.doubt_of_recovery(cx).is_some(),
+            bars_majority: voter.may_be_outvoted(cx, age),
             needs_all: cx.members.registry.needs_all(),
             ..voter.peers.evidence(now)
         }
@@ -289,7 +293,7 @@ impl Vote {
             voter.peers.probe(cx, voters);
         }
         let bootstrap_at = Some(self.bootstrap_at(voter)).filter(|at| now < *at);
-        let times = [bootstrap_at, voter.peers.next_lease_end(now)];
+        let times = [bootstrap_at, voter.peers.next_lease_end(now), voter.next_host_found(cx)];
         Some(times.into_iter().flatten().fold(self.query_at, Time::min))
     }
 
@@ -382,6 +386,10 @@ impl Vote {
             let what =
                 if voters.is_empty() { "a new election" } else { "a minority of the voters" };
             format!("{what} must reach all listed members; {why}")
+        } else if self.electable_since.is_none()
+            && let Some(doubt) = voter.doubt_of_recovery(cx)
+        {
+            doubt.explain()
         } else {
             "it is waiting for votes, or for another lease to expire".to_owned()
         }

@@ -17,6 +17,7 @@ use crate::time::Time;
 use crate::wire::frame::{
     DelegatedVotes, Frame, Lease, LeaseAnswer, LeaseStep, VotedLease, VotersStep, VotersUpdate,
 };
+use crate::wire::proto::cluster_gossip::SavedVoters;
 
 /// This node's state in one election that outlives its candidacies.
 #[derive(Debug)]
@@ -25,6 +26,11 @@ pub(super) struct Voter {
     pub field: Field,
     pub peers: Peers,
     pub selection: Selection,
+    /// The voters in this node's state directory.
+    pub saved: Option<SavedVoters>,
+    /// The election has had voters, and live members on a majority of the seed hosts. A member that
+    /// starts there later finds the voters in its state directory.
+    pub is_established: bool,
     fence: Fence,
     /// The options of this node's last request. A release must repeat them.
     pub requested: LeaderOptions,
@@ -54,6 +60,8 @@ impl Voter {
             field: Field::new(name),
             peers: Peers::default(),
             selection: Selection::default(),
+            saved: None,
+            is_established: false,
             fence: Fence::new(cx),
             requested: LeaderOptions::new(),
             resigned_at: None,

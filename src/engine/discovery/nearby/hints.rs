@@ -176,9 +176,12 @@ impl Hints {
     }
 
     /// Whether a node at this address has the same range of ports, so that it knocks here too.
+    /// Applications that share their hosts do that to each other. But a node that has ended up
+    /// alone may have a mistyped cluster name, so other hosts do not count for it.
     pub(crate) fn is_neighbor(&self, cx: &Context, address: SocketAddr) -> bool {
+        let is_alone = cx.store.is_synced() && !cx.members.has_company();
         self.ports.as_ref().is_some_and(|ports| ports.contains(&address.port()))
-            && address.ip() == cx.members.local().claim.address.ip()
+            && (address.ip() == cx.members.local().claim.address.ip() || !is_alone)
     }
 
     /// Handles `PROOF`. Returns whether it answers a knock.

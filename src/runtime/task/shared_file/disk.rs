@@ -4,15 +4,12 @@
 //! The data file is only ever replaced by a rename, so readers need no lock. A *pending file*,
 //! `PATH.pending.*`, counts as part of the data until a compaction merges it.
 
-#![allow(clippy::disallowed_methods, reason = "polls for a lock that another process holds")]
-
 use std::fs::{self, File, Metadata};
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use crate::lock::Mutex;
-use crate::runtime::host::clock;
 use crate::runtime::host::file_lock::{FileLock, private_file};
 use crate::runtime::host::files::{is_writable, rename_file, sync_file};
 use crate::runtime::task::state_file::disk::{behind_links, copy_owner, read, sync_directory};
@@ -28,9 +25,6 @@ const PENDING: &str = ".pending.";
 /// The extension of a log to which its node still appends, and of one that a compaction has taken.
 const LOG: &str = "log";
 const SEALED: &str = "sealed";
-
-/// Interval between attempts to take the lock.
-const LOCK_POLL: Duration = Duration::from_millis(2);
 
 /// The location of a data file.
 #[derive(Debug)]
@@ -190,14 +184,8 @@ impl Disk {
 
     /// Takes the lock that every change of the data file needs. `None` if it stays busy.
     pub(super) fn lock(&self) -> io::Result<Option<FileLock>> {
-        let began = clock::now();
-        loop {
-            let lock = self.try_lock()?;
-            if lock.is_some() || clock::now() >= began + LOCK_WAIT {
-                return Ok(lock);
-            }
-            std::thread::sleep(LOCK_POLL);
-        }
+        let lock = FileLock::wait(&self.sibling(".lock"), LOCK_WAIT)?;
+        Ok(lock.inspect(|lock| self.copy_access(&lock.file)))
     }
 
     /// Gives a file the owner and mode of the data file, so that one run as root does not lock the

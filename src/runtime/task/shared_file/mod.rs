@@ -74,31 +74,33 @@ pub(crate) struct SharedFile {
 }
 
 impl SharedFile {
-    /// Loads the files of `state_dir`, or else of `shared_file` if it is set. No other process may
+    /// Loads the files of `shared_file` if it is set, or else of `state_dir`. No other process may
     /// use `unique` at the same time.
     ///
     /// # Errors
     /// `BadSetting`: a file is not this cluster's, cannot be read or written, or exceeds a limit.
     pub(crate) fn open(
         store: &Store,
-        state_dir: Option<StateDir>,
+        state_dir: Option<Arc<StateDir>>,
         unique: u64,
     ) -> Result<Option<Arc<SharedFile>>> {
         let settings = store.settings();
+        let state_dir = state_dir.filter(|_| !settings.has_shared_file());
         let disk = match &state_dir {
             Some(directory) => Disk::new(&directory.shared_file()),
             None if settings.has_shared_file() => Disk::new(Path::new(&settings.shared_file)),
             None => return Ok(None),
         };
         // Before the read, because another worker renews it once it has dropped outdated values.
-        if let Some(age) = state_dir.as_ref().and_then(StateDir::time_since_use) {
-            store.note_last_use(clock::now(), clock::now().back(age));
-        }
+        let age = state_dir.as_deref().and_then(StateDir::time_since_use);
         let files = Files { disk, state_dir, log: Mutex::new(Log::new(unique)) };
         files.merge_duplicates(&settings)?;
         let (disk, mut reader) = (&files.disk, Reader::default());
         let stored = reader.read_all(disk, &settings)?;
         check_limits(disk, &stored, &settings)?;
+        if let Some(age) = age.filter(|_| !stored.records.is_empty()) {
+            store.note_last_use(clock::now(), clock::now().back(age));
+        }
         // A full disk is no mistake in the settings. The node runs, and its first save warns.
         if files.state_dir.is_none()
             && let Some(error) = disk.probe(unique).err().filter(|error| !is_full(error))

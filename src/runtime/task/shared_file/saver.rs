@@ -11,6 +11,7 @@
 use std::collections::BTreeMap;
 use std::io;
 use std::path::Path;
+use std::sync::Arc;
 use std::time::Duration;
 
 use crate::config::settings::Settings;
@@ -53,7 +54,7 @@ const SUSPENSION: Duration = Duration::from_secs(300);
 pub(super) struct Files {
     pub disk: Disk,
     /// `None` with a `shared_file`.
-    pub state_dir: Option<StateDir>,
+    pub state_dir: Option<Arc<StateDir>>,
     pub log: Mutex<Log>,
 }
 

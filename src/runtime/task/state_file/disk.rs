@@ -25,7 +25,7 @@ pub(crate) fn read(path: &Path, limit: usize) -> io::Result<Option<Vec<u8>>> {
 }
 
 /// Replaces the file at `path`. No other process may use `unique` at the same time.
-pub(super) fn replace(path: &Path, bytes: &[u8], unique: u64) -> io::Result<()> {
+pub(crate) fn replace(path: &Path, bytes: &[u8], unique: u64) -> io::Result<()> {
     let path = behind_links(path);
     let temporary = path.with_file_name(format!(".cluster-gossip-{unique:016x}.tmp"));
     let in_place = || {

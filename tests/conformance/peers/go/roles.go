@@ -59,6 +59,9 @@ func lead(node *cg.Node, name string, quorum int) error {
 		return nil
 	}
 	options := cg.LeaderOptions{Quorum: quorum, Lease: 500 * time.Millisecond}
+	if quorum == 0 {
+		options.Quorum = cg.QuorumNone
+	}
 	go func() { t.resigned <- node.Leading(ctx, name, options, work) }()
 	select {
 	case t.lead = <-begun:

@@ -14,6 +14,7 @@ use cluster_gossip::store::events::hub::Filter;
 use cluster_gossip::store::events::queue::Queue;
 use cluster_gossip::store::{SetRequest, Store, Waker};
 use cluster_gossip::time::Time;
+use cluster_gossip::wire::proto::cluster_gossip::SavedElections;
 use rand::rngs::SmallRng;
 use rand::{Rng, SeedableRng};
 
@@ -105,6 +106,7 @@ impl Io for Output<'_> {
     fn listen(&mut self, _: Vec<u16>) {}
     fn beacon(&mut self, _: Vec<u8>) {}
     fn remember(&mut self, _: Remembered) {}
+    fn save_elections(&mut self, _: SavedElections) {}
     fn salt(&mut self) -> Option<u64> {
         let seconds = 1_700_000_000 + self.now.since(START).as_secs();
         Some(seconds << 32 | u64::from(self.rng.random::<u32>()))

@@ -98,6 +98,12 @@ impl Ledger {
         self.exits.contains(&(node, leaver))
     }
 
+    /// Whether `node` has seen a member leave that was absent before. It then sends a gap in that
+    /// member's place.
+    fn has_seen_absentee_leave(&self, node: usize) -> bool {
+        self.exits.iter().any(|pair| pair.0 == node && self.separated.contains(pair))
+    }
+
     pub fn on_left(&mut self, pair: Pair, is_this_instance: bool) {
         self.left.insert(pair);
         self.exits.extend(is_this_instance.then_some(pair));
@@ -185,6 +191,7 @@ impl Ledger {
             let has_cause = has_failed
                 || self.were_separated(*pair)
                 || self.has_overflowed(pair.0)
+                || self.has_seen_absentee_leave(pair.0)
                 || self.overlooked.contains(pair)
                 || self.met_late.contains(pair)
                 || self.late.contains(pair) && !runs(pair.0)

@@ -52,6 +52,8 @@ pub struct Election {
     /// The candidates that have not reported the missing leader.
     pub silent_candidates: Vec<usize>,
     pub host_loss: Option<HostLoss>,
+    /// All candidates wait for silent hosts that really have no member.
+    pub lacks_hosts: bool,
 }
 
 /// Whether the voters that `counts` selects are more than half of a set, or half with the first.
@@ -77,6 +79,7 @@ impl Election {
     fn excuse(&self) -> Option<Excuse> {
         match &self.quorum {
             Quorum::Fixed(size) => (self.candidates < *size).then_some(Excuse::TooFewCandidates),
+            Quorum::Auto(_) if self.lacks_hosts => Some(Excuse::HostsVanished),
             // This promise ignores the voters, or a poor choice of voters would excuse itself.
             Quorum::Auto(_) if self.host_loss.is_some_and(|loss| loss.hosts >= HOSTS_MIN) => None,
             Quorum::Auto(sets) => sets.iter().find_map(|set| excuse_of_set(set)),
@@ -113,6 +116,7 @@ mod tests {
             candidates: 2,
             silent_candidates: Vec::new(),
             host_loss: None,
+            lacks_hosts: false,
         }
     }
 

@@ -35,6 +35,8 @@ pub enum Excuse {
     VotersVanishedAndCrashed,
     /// Some voters have vanished, and all others have left. Only a voter can be a delegate.
     NoVoterRemains,
+    /// Seeds or candidates have vanished with so many hosts that the host rule allows no leader.
+    HostsVanished,
     /// A sender has crashed, so its last messages can be lost without a gap.
     SenderCrashed,
     /// A sender has left while it was cut off from all survivors, to which that looks like a crash.
@@ -50,6 +52,7 @@ impl Excuse {
             Excuse::TooFewCandidates
             | Excuse::MostVotersVanished
             | Excuse::NoVoterRemains
+            | Excuse::HostsVanished
             | Excuse::VotersVanishedAndCrashed => Check::Elections,
             Excuse::SenderCrashed | Excuse::SenderLeftUnheard => Check::Messages,
             Excuse::NoSyncedContact => Check::Joining,

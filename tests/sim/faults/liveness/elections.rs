@@ -11,7 +11,7 @@ use cluster_gossip::store::events::queue::Queue;
 use cluster_gossip::time::Time;
 
 use super::survivors;
-use crate::checks::auto_quorum::LEASE_MAX;
+use crate::checks::auto_quorum::{LEASE_MAX, waits_for_lost_hosts};
 use crate::checks::leases::{ELECTIONS, JOB};
 use crate::checks::progress::elections::{Election, HostLoss, Quorum, Voter};
 use crate::faults::adversary::Run;
@@ -89,6 +89,8 @@ impl ElectionWatch {
             is_short_job,
             has_leader,
             candidates: candidates.len(),
+            lacks_hosts: !has_leader
+                && candidates.iter().all(|n| waits_for_lost_hosts(world, &world.nodes[*n], name)),
             silent_candidates: candidates.into_iter().filter(|n| !has_reported(n)).collect(),
             host_loss: self.host_losses.get(name).copied(),
         })

@@ -168,7 +168,10 @@ impl Run<'_> {
             let mut candidates = self.world.nodes.iter().filter(|node| campaigns(node, name));
             let is_blocked = name == AUTO
                 && leaders.is_empty()
-                && candidates.all(|node| auto_quorum::has_lost_majority(&self.world, node));
+                && candidates.all(|node| {
+                    auto_quorum::has_lost_majority(&self.world, node)
+                        || auto_quorum::waits_for_lost_hosts(&self.world, node, AUTO)
+                });
             if leaders.len() != 1 && !is_blocked {
                 return Err(format!("leaders: {name:?} has the leaders {leaders:?}"));
             }

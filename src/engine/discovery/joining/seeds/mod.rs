@@ -1,6 +1,7 @@
 //! The seeds of a node: resolves their names, tries them with a growing pause, and warns the host
 //! if none answers.
 
+mod hosts;
 mod responses;
 mod retries;
 
