@@ -34,8 +34,8 @@ pub(super) enum Effect {
     Returned,
     /// A voter that an election needs has terminated. The seeds may lead to its replacement.
     VoterTerminated,
-    /// An election needs to know whether a member that is listed as alive still runs.
-    VoterSilent(LifeId),
+    /// A member that is listed as alive may have ended, and its regular probe would come too late.
+    NeedsProbe(LifeId),
     /// A member has failed a regular probe of this node, or has refused its connection.
     Unreachable(LifeId),
     /// The set of present members has changed.

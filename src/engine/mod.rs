@@ -386,7 +386,7 @@ impl Engine {
                 Effect::VoterTerminated => {
                     self.joining.seeds.retry_within(cx, std::time::Duration::ZERO)
                 }
-                Effect::VoterSilent(life) => self.detector.sweep(cx, vec![life]),
+                Effect::NeedsProbe(life) => self.detector.sweep(cx, vec![life]),
                 Effect::Returned => self.detector.on_returned(cx),
                 Effect::Unreachable(life) => self.on_unreachable_member(life),
                 Effect::RingChanged => {

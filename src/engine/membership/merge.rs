@@ -342,11 +342,13 @@ pub(crate) fn merge_new_life(
         removal::remember(cx, claim, Known::default(), DepartedRole::Reported);
         cx.effects.push(Effect::DepartureReported(life));
         // Anybody can make up a life that has ended, so it does not end the present one. That one
-        // raises its generation when it knows of the other.
-        if let Some(to) = runs
-            && inform::may_send_record(cx, to.nonce, life)
-        {
-            inform::send_records(cx, to, &[life]);
+        // raises its generation when it knows of the other. If it has ended, the members that saw
+        // its successor have removed it from their rings, so nobody else would probe it.
+        if let Some(to) = runs {
+            cx.effects.push(Effect::NeedsProbe(to.nonce));
+            if inform::may_send_record(cx, to.nonce, life) {
+                inform::send_records(cx, to, &[life]);
+            }
         }
         return MergeOutcome::Stale;
     }

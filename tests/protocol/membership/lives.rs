@@ -375,3 +375,23 @@ fn life_missed_in_partition_leaves_no_ghost() {
         settled(&mut world, seed);
     }
 }
+
+/// The members that have seen the later life no longer probe the former one.
+#[test]
+fn member_that_missed_a_later_life_probes_the_former_one() {
+    for seed in seeds(8) {
+        let mut world = at_rest(seed, Network::default(), 10);
+        world.partition(&[0]);
+        world.pause(0, 500 * MS);
+        let seeds = vec![world.nodes[5].address.to_string()];
+        let later = world.spawn(Start { id: "m9".into(), seeds, ..Start::default() }, |_| ());
+        world.run(200 * MS);
+        world.kill(9);
+        world.leave(later);
+        world.run(200 * MS);
+        world.heal();
+        let is_gone =
+            |w: &World| w.nodes[0].store.members.by_id("m9").is_none_or(|m| !m.status.is_present());
+        assert!(world.run_until(8 * SECOND, 100 * MS, is_gone), "seed {seed}: m9 stays");
+    }
+}

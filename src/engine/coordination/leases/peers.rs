@@ -133,7 +133,7 @@ fn is_replaced(cx: &mut Context, voter: &VoterIdentity, since: Time) -> bool {
     let (running, unproven): (Vec<_>, Vec<_>) = namesakes
         .map(|(life, member)| (life, member.peer.contact().heard))
         .partition(|(life, heard)| *life == cx.me() || *heard >= proven_from);
-    unproven.into_iter().for_each(|(life, _)| cx.effects.push(Effect::VoterSilent(life)));
+    unproven.into_iter().for_each(|(life, _)| cx.effects.push(Effect::NeedsProbe(life)));
     !running.is_empty()
 }
 

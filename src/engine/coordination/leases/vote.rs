@@ -118,7 +118,7 @@ impl Vote {
             // A crashed voter can stay listed for long if the member that should probe it joined
             // after the crash, and has never met it.
             let silent = voter.machine.voters().iter().filter(|life| !round.granted.contains(life));
-            silent.for_each(|life| cx.effects.push(Effect::VoterSilent(life)));
+            silent.for_each(|life| cx.effects.push(Effect::NeedsProbe(life)));
             voter.release(cx);
             office.quiet_until = now + interval.mul_f64(cx.rng.random());
         }
