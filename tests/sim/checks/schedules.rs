@@ -184,7 +184,8 @@ impl Schedulers {
             let leader = node.store.leader(world.now, NAME);
             let leads = leader.is_ok_and(|it| it.is_some_and(|it| it.id() == node.id));
             let now = (node.clocks(world.now).wall_us / 1000).cast_signed();
-            leads && record(world, number).is_some_and(|record| now < record.done)
+            leads
+                && record(world, number).is_some_and(|record| now < record.done.max(record.started))
         });
         if self.succeeded_since(self.recovered_at).is_empty() && !lacks_voters && !waits_for_clock {
             return Err(format!("schedules: no run has succeeded: {reasons:?}"));

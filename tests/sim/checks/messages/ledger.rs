@@ -98,10 +98,10 @@ impl Ledger {
         self.exits.contains(&(node, leaver))
     }
 
-    /// Whether `node` has seen a member leave that was absent before. It then sends a gap in that
-    /// member's place.
-    fn has_seen_absentee_leave(&self, node: usize) -> bool {
-        self.exits.iter().any(|pair| pair.0 == node && self.separated.contains(pair))
+    /// Whether `node` has seen the absence of a member that has left. It sends a gap in that
+    /// member's place when it learns of the exit, which may cause no event.
+    fn stands_in(&self, node: usize, has_left: &impl Fn(usize) -> bool) -> bool {
+        self.separated.iter().any(|pair| pair.0 == node && has_left(pair.1))
     }
 
     pub fn on_left(&mut self, pair: Pair, is_this_instance: bool) {
@@ -177,8 +177,10 @@ impl Ledger {
     pub fn at_rest(
         &self,
         runs: impl Fn(usize) -> bool,
-        has_flushed: impl Fn(usize) -> bool,
+        leave_result: impl Fn(usize) -> Option<bool>,
     ) -> Result<(), String> {
+        let has_left = |node| leave_result(node).is_some();
+        let has_flushed = |node| leave_result(node) == Some(true);
         for (pair, stream) in self.streams.iter().filter(|(pair, _)| runs(pair.1)) {
             let is_unbroken = !self.separated.contains(pair);
             if runs(pair.0) || has_flushed(pair.0) && is_unbroken {
@@ -191,7 +193,7 @@ impl Ledger {
             let has_cause = has_failed
                 || self.were_separated(*pair)
                 || self.has_overflowed(pair.0)
-                || self.has_seen_absentee_leave(pair.0)
+                || self.stands_in(pair.0, &has_left)
                 || self.overlooked.contains(pair)
                 || self.met_late.contains(pair)
                 || self.late.contains(pair) && !runs(pair.0)
@@ -237,17 +239,17 @@ mod tests {
     fn gap_excuses_only_earlier_losses_and_needs_a_cause() {
         let mut ledger = ledger();
         ledger.on_gap(PAIR);
-        fails(ledger.at_rest(|_| true, |_| false), "always present");
+        fails(ledger.at_rest(|_| true, |_| None), "always present");
         ledger.separate(PAIR);
-        ledger.at_rest(|_| true, |_| false).unwrap();
+        ledger.at_rest(|_| true, |_| None).unwrap();
         ledger.owe(PAIR, 4);
-        fails(ledger.at_rest(|_| true, |_| false), "4 was lost");
+        fails(ledger.at_rest(|_| true, |_| None), "4 was lost");
     }
 
     #[test]
     fn loss_after_a_clean_exit_fails_but_not_after_a_crash() {
-        fails(ledger().at_rest(|node| node == 1, |_| true), "3 was lost");
-        ledger().at_rest(|node| node == 1, |_| false).unwrap();
+        fails(ledger().at_rest(|node| node == 1, |_| Some(true)), "3 was lost");
+        ledger().at_rest(|node| node == 1, |_| None).unwrap();
     }
 
     #[test]

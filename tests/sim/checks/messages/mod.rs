@@ -415,8 +415,8 @@ impl Messengers {
 
     /// Checks that nothing is missing, and that all buffers are empty.
     pub fn at_rest(&self, world: &World) -> Result<(), String> {
-        let has_flushed = |node: usize| world.nodes[node].store.leave_result() == Some(true);
-        self.ledger.at_rest(|node| world.nodes[node].takes_part(), has_flushed)?;
+        let leave_result = |node: usize| world.nodes[node].store.leave_result();
+        self.ledger.at_rest(|node| world.nodes[node].takes_part(), leave_result)?;
         let survivors = world.members();
         self.strangers.at_rest(|(sender, listener)| {
             let is_witness = |n: &usize| *n == sender || self.ledger.has_seen_exit(*n, sender);
