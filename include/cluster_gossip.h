@@ -2043,6 +2043,14 @@ gossip_status gossip_term_wait_end(gossip_watch watch, uint64_t term, int32_t ti
 // Restarts the watchdog of a job. Does nothing without a watchdog, or after the term.
 gossip_status gossip_term_progress(gossip_watch watch, uint64_t term);
 
+// Reports that the event loop that runs a job, a candidate or a schedule is responsive.
+//
+// Call it from that loop before the first gossip_term_wait, and then every
+// GOSSIP_CHECK_INTERVAL_MS until it fails. After 10 s without a call, a leader warns and a
+// follower stops campaigning. After 60 s, the term ends, except for a schedule and for a job with
+// a watchdog. Work that runs on a thread of its own does not call it.
+gossip_status gossip_job_heartbeat(gossip_watch watch);
+
 // Reports that the work of a term has failed, and learns whether the job should go on.
 //
 // `message` is always logged. *goes_on is 1 if the job is retried, and also if the term was

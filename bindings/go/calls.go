@@ -210,6 +210,8 @@ package clustergossip
 // #cgo nocallback shim_term_wait_end
 // #cgo noescape shim_term_progress
 // #cgo nocallback shim_term_progress
+// #cgo noescape shim_job_heartbeat
+// #cgo nocallback shim_job_heartbeat
 // #cgo noescape shim_term_failed
 // #cgo nocallback shim_term_failed
 // #cgo noescape shim_term_done
@@ -1031,6 +1033,12 @@ func gossip_term_wait_end(watch watchID, term uint64, timeoutMS int32) error {
 // Restarts the watchdog of a job.
 func gossip_term_progress(watch watchID, term uint64) error {
 	result := C.shim_term_progress(watch.c(), C.uint64_t(term))
+	return failure(&result)
+}
+
+// Reports that the event loop that runs a job, a candidate or a schedule is responsive.
+func gossip_job_heartbeat(watch watchID) error {
+	result := C.shim_job_heartbeat(watch.c())
 	return failure(&result)
 }
 

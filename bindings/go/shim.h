@@ -1299,6 +1299,16 @@ static inline shim_result shim_term_progress(gossip_watch watch, uint64_t term)
     return result;
 }
 
+static inline shim_result shim_job_heartbeat(gossip_watch watch)
+{
+    shim_result result = {0};
+    if (result.status == GOSSIP_OK) {
+        result.status = gossip_job_heartbeat(watch);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
+    return result;
+}
+
 static inline shim_result shim_term_failed(gossip_watch watch, uint64_t term, const char *message,
     size_t message_len, int32_t *goes_on)
 {

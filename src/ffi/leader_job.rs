@@ -184,6 +184,21 @@ pub extern "C" fn gossip_term_progress(watch: gossip_watch, term: u64) -> gossip
     })
 }
 
+/// Reports that the event loop that runs a job, a candidate or a schedule is responsive.
+///
+/// Call it from that loop before the first gossip_term_wait, and then every
+/// GOSSIP_CHECK_INTERVAL_MS until it fails. After 10 s without a call, a leader warns and a
+/// follower stops campaigning. After 60 s, the term ends, except for a schedule and for a job with
+/// a watchdog. Work that runs on a thread of its own does not call it.
+#[unsafe(no_mangle)]
+pub extern "C" fn gossip_job_heartbeat(watch: gossip_watch) -> gossip_status {
+    guard(|| {
+        let (object, node) = find(watch)?;
+        node.node.store()?.report_heartbeat(clock::now(), object.watch.seat()?);
+        Ok(())
+    })
+}
+
 /// Reports that the work of a term has failed, and learns whether the job should go on.
 ///
 /// `message` is always logged. *goes_on is 1 if the job is retried, and also if the term was

@@ -12,6 +12,7 @@ use crate::lock::Mutex;
 const CAUSES: &[&str] = &[
     "bans",
     "cluster",
+    "job_blocked",
     "job_ended",
     "job_failed",
     "job_returned",

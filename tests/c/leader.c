@@ -167,6 +167,7 @@ static gossip_status run(gossip_node node, size_t quorum, int64_t watchdog_ms, u
 
 static int32_t fail_third_run(void *runs, gossip_watch job, uint64_t term) {
     gossip_term_progress(job, term);
+    if (gossip_job_heartbeat(job) != GOSSIP_OK) return 1;
     return ++*(int *)runs == 3 ? 42 : 0;
 }
 

@@ -1067,6 +1067,14 @@ gossip_term_progress(gossip_watch watch, std::uint64_t term) {
     return {};
 }
 
+/// Reports that the event loop that runs a job, a candidate or a schedule is responsive.
+inline result<void>
+gossip_job_heartbeat(gossip_watch watch) {
+    const auto status = CLUSTER_GOSSIP_C(gossip_job_heartbeat)(watch);
+    if (status != GOSSIP_OK) return last_error(status);
+    return {};
+}
+
 /// Reports that the work of a term has failed, and learns whether the job should go on.
 inline result<std::int32_t>
 gossip_term_failed(gossip_watch watch, std::uint64_t term, bytes_view message) {

@@ -180,6 +180,7 @@
     X(gossip_term_wait) \
     X(gossip_term_wait_end) \
     X(gossip_term_progress) \
+    X(gossip_job_heartbeat) \
     X(gossip_term_failed) \
     X(gossip_term_done) \
     X(gossip_job_stop) \

@@ -5,7 +5,10 @@ export interface LeaderOptions extends WaitOptions {
     quorum?: number | "auto";
     /** The lease period in milliseconds. */
     lease?: number;
-    /** Ends the term after this many milliseconds without `reportProgress`. */
+    /**
+     * Ends the term after this many milliseconds without `reportProgress`. Without it, the term ends
+     * when the event loop has been blocked for 60 s.
+     */
     watchdog?: number;
     /**
      * Keeps `runAsLeader` running when the work fails. The node logs the error, releases the lease,

@@ -114,7 +114,11 @@ async function campaign(node, name, mode, options, work) {
 async function runTerms(node, job, mode, { timeout, signal, retry }, work) {
     jobs.set(job, node);
     let abortListener;
+    // The library notices a blocked event loop by the absence of these calls.
+    const sendHeartbeat = () => (0, errors_1.attempt)(() => c.gossip_job_heartbeat(job), "CLOSED", "FAILED");
+    const heartbeat = setInterval(sendHeartbeat, k.CHECK_INTERVAL_MS).unref();
     try {
+        sendHeartbeat();
         abortListener = signal && (0, node_events_1.addAbortListener)(signal, () => c.gossip_job_stop(job));
         while (true) {
             // This also releases the lease of the previous term, or records the previous slot.
@@ -155,6 +159,7 @@ async function runTerms(node, job, mode, { timeout, signal, retry }, work) {
         }
     }
     finally {
+        clearInterval(heartbeat);
         abortListener?.[Symbol.dispose]();
         if (jobs.delete(job))
             c.gossip_watch_free(job);

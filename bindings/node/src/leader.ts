@@ -14,7 +14,10 @@ export interface LeaderOptions extends WaitOptions {
   quorum?: number | "auto";
   /** The lease period in milliseconds. */
   lease?: number;
-  /** Ends the term after this many milliseconds without `reportProgress`. */
+  /**
+   * Ends the term after this many milliseconds without `reportProgress`. Without it, the term ends
+   * when the event loop has been blocked for 60 s.
+   */
   watchdog?: number;
   /**
    * Keeps `runAsLeader` running when the work fails. The node logs the error, releases the lease,
@@ -126,7 +129,11 @@ export async function runTerms<T>(
 ): Promise<{ value: T } | undefined> {
   jobs.set(job, node);
   let abortListener: Disposable | undefined;
+  // The library notices a blocked event loop by the absence of these calls.
+  const sendHeartbeat = () => attempt(() => c.gossip_job_heartbeat(job), "CLOSED", "FAILED");
+  const heartbeat = setInterval(sendHeartbeat, k.CHECK_INTERVAL_MS).unref();
   try {
+    sendHeartbeat();
     abortListener = signal && addAbortListener(signal, () => c.gossip_job_stop(job));
     while (true) {
       // This also releases the lease of the previous term, or records the previous slot.
@@ -158,6 +165,7 @@ export async function runTerms<T>(
       }
     }
   } finally {
+    clearInterval(heartbeat);
     abortListener?.[Symbol.dispose]();
     if (jobs.delete(job)) c.gossip_watch_free(job);
   }

@@ -128,6 +128,18 @@ test("the watchdog ends a term while the event loop is blocked", async (t) => {
   await assert.rejects(node.leading("job", { ...NO_VOTE, watchdog: 300 }, work), /aborted/);
 });
 
+slowTest("a leader reports a blocked event loop", async (t) => {
+  const [node] = (await start(t)).nodes;
+  const isReported = () => node.entries("cluster:warnings").some((it) => /job_blocked/.test(it.value));
+  await node.leading("job", NO_VOTE, () => {
+    const end = Date.now() + 60_000;
+    while (!isReported() && Date.now() < end) {
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 100);
+    }
+    assert.ok(isReported());
+  });
+});
+
 slowTest("the majority replaces a partitioned leader", async (t) => {
   const cluster = await start(t, 3);
   const working = new Set();

@@ -107,6 +107,23 @@ def test_progress_keeps_the_term_beyond_the_watchdog(node: Node) -> None:
     assert node.run_if_elected("job", work, watchdog=2, **STEADY)
 
 
+@pytest.mark.slow
+def test_blocked_event_loop_is_reported_and_replaced(pair: list[Node]) -> None:
+    warnings: list[str] = []
+    pair[0].on_change(lambda change: warnings.append(change.text), kinds=cg.Kind.WARNING)
+
+    async def main() -> None:
+        async with pair[0].leading("job", quorum=0) as lead:
+            until("the other knows it", lambda: pair[1].is_synced and pair[1].leader("job"))
+            with pair[1].leading("job", quorum=0, timeout=60 + PATIENCE) as successor:
+                assert successor.term > lead.term
+                assert not lead.is_held
+
+    with pytest.raises(LeaseLostError):
+        asyncio.run(main())
+    assert any("#job_blocked" in text for text in warnings)
+
+
 def test_close_waits_for_the_work(open_node: Open) -> None:
     node, started = open_node(leave_timeout=30), threading.Event()
 

@@ -63,6 +63,8 @@ const ABOUT_MEMBERS: &[[&str; 3]] = &[
      "Restart the named member if it was restored from a snapshot."],
     ["shared_value", "A shared value is ignored",
      "Write it again with `cluster-gossip share --type`, or delete it."],
+    ["job_blocked", "A leader's event loop is blocked",
+     "Move blocking calls to a thread. If the application is deadlocked, restart it."],
     ["job_failed", "A leader job is failing", "Fix the cause that the error names."],
     ["job_ended", "A failure has ended a leader job",
      "Restart these members, and set the job's retry option so that it recovers by itself."],

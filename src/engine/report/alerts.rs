@@ -109,6 +109,7 @@ fn persists(cx: &Context, cause: &str) -> bool {
             cx.members.others().any(|(_, m)| m.is_present() && m.log.refused().next().is_some())
         }
         "mtu" => cx.outbox.paths.narrowed() > 0,
+        "job_blocked" => cx.store.has_blocked_loop(),
         "leader_overrun" => cx.store.has_overrunning_work(),
         _ => false,
     }

@@ -7,6 +7,7 @@ use crate::model::event::{Level, leadership};
 use crate::store::Store;
 use crate::store::leaders::{Seat, TARGET, leader_of};
 use crate::store::news::News;
+use crate::store::services::HEALTH_TTL;
 use crate::time::Time;
 
 impl Store {
@@ -137,11 +138,12 @@ impl Store {
         }
     }
 
-    /// Reports overruns, ends backoffs, and wakes the callers whose attempt to acquire a lease has
-    /// failed.
+    /// Reports overruns and blocked event loops, ends backoffs, and wakes the callers whose attempt
+    /// to acquire a lease has failed.
     pub(crate) fn review_seats(&self, now: Time, steady: Time) {
         for seat in self.all_seats() {
             self.report_overrun(steady, &seat);
+            self.report_blocked_loop(steady, &seat);
             if seat.state.lock().work.history.end_backoff(steady) {
                 self.news.add(News::CANDIDATES);
             }
@@ -173,6 +175,36 @@ impl Store {
             late.as_millis()
         );
         self.warn("leader_overrun", Level::Warn, Status::Timeout, TARGET, &text);
+    }
+
+    /// Notes that the event loop that runs a job is responsive.
+    pub(crate) fn report_heartbeat(&self, now: Time, seat: &Seat) {
+        let is_news = seat.state.lock().work.heartbeat.beat(now);
+        if is_news {
+            self.on_intent_changed();
+        }
+    }
+
+    /// Whether a leader's event loop was reported as blocked, and has not recovered.
+    pub(crate) fn has_blocked_loop(&self) -> bool {
+        self.all_seats().iter().any(|seat| seat.state.lock().work.heartbeat.is_reported())
+    }
+
+    fn report_blocked_loop(&self, now: Time, seat: &Seat) {
+        let mut state = seat.state.lock();
+        // After a pause of the whole process, the lease has expired, and the loop is not to blame.
+        let leads = state.usable().is_some_and(|tenure| now < tenure.until);
+        if !(leads && state.work.heartbeat.take_report(now)) {
+            return;
+        }
+        drop(state);
+        let text = format!(
+            "this node leads {}, but the job's event loop has been blocked for {} s; move \
+             blocking calls to a thread",
+            shown(&seat.name),
+            HEALTH_TTL.as_secs()
+        );
+        self.warn("job_blocked", Level::Warn, Status::Timeout, TARGET, &text);
     }
 
     fn on_intent_changed(&self) {

@@ -2,6 +2,7 @@
 //! decides who leads.
 
 pub(super) mod failures;
+mod heartbeat;
 mod history;
 mod jobs;
 pub mod schedule;

@@ -5,6 +5,7 @@
 use std::time::Duration;
 
 use crate::model::JobOptions;
+use crate::store::leaders::heartbeat::Heartbeat;
 use crate::store::leaders::history::History;
 use crate::time::Time;
 
@@ -90,6 +91,7 @@ pub(super) struct Work {
     /// Leaving does not wait for the running work, because that work is what leaves.
     pub is_leaver: bool,
     pub history: History,
+    pub heartbeat: Heartbeat,
     /// The last term in which a job with the retry option failed or hung, or 0.
     pub failed_term: u64,
     /// The job runs only when a slot is offered, and keeps its lease between the runs.
@@ -117,7 +119,10 @@ impl Work {
                 return Intent::Abstain("its job has failed, and is waiting to be retried");
             }
             // A node whose application hangs must not win again, or the job would run nowhere.
-            let is_busy = self.running.is_some() || self.stalled.is_some() || self.is_over();
+            let is_busy = self.running.is_some()
+                || self.stalled.is_some()
+                || self.is_over()
+                || self.heartbeat.is_blocked(now);
             return match is_busy {
                 true => Intent::Abstain("its application is not ready for a new term"),
                 false => Intent::Lead { until: Time::NEVER },
@@ -136,12 +141,7 @@ impl Work {
                 return if now < until { Intent::Lead { until } } else { Intent::Release };
             }
         }
-        let Some((watchdog, why)) = self.watchdog() else {
-            return Intent::Lead { until: Time::NEVER };
-        };
-        // Starts at the election, because the application may hang before it takes the term.
-        self.progress.take_if(|(guarded, _)| *guarded != term);
-        let until = self.progress.get_or_insert((term, now)).1 + watchdog;
+        let (until, why) = self.deadline(now, term);
         if now < until {
             return Intent::Lead { until };
         }
@@ -151,6 +151,18 @@ impl Work {
         }
         self.conclude(term, Outcome::Stalled(why));
         Intent::Abstain(why)
+    }
+
+    /// When the application loses `term` unless it makes progress, and why.
+    fn deadline(&mut self, now: Time, term: u64) -> (Time, &'static str) {
+        let Some((watchdog, why)) = self.watchdog() else {
+            // Only its timeout ends a scheduled run, because an interrupted run is repeated.
+            let until = if self.is_scheduled { Time::NEVER } else { self.heartbeat.deadline() };
+            return (until, "its event loop is blocked");
+        };
+        // Starts at the election, because the application may hang before it takes the term.
+        self.progress.take_if(|(guarded, _)| *guarded != term);
+        (self.progress.get_or_insert((term, now)).1 + watchdog, why)
     }
 
     /// The time within which the application must make progress, and what it means if it does not.
@@ -447,6 +459,43 @@ mod tests {
         assert!(matches!(work.intent(at(9000), None), Intent::Abstain(_)));
         assert!(work.finish());
         assert_eq!(work.intent(at(9000), None), LEAD);
+    }
+
+    #[test]
+    fn blocked_event_loop_is_reported_and_then_loses_its_term() {
+        let mut work = Work::new(JobOptions::new());
+        work.heartbeat.beat(at(0));
+        work.start(at(0), 7);
+        assert!(!work.heartbeat.beat(at(2000)));
+        assert!(!work.heartbeat.take_report(at(11_999)));
+        assert!(work.heartbeat.take_report(at(12_000)));
+        assert!(!work.heartbeat.take_report(at(13_000)));
+        assert_eq!(work.intent(at(61_999), Some(7)), Intent::Lead { until: at(62_000) });
+        assert!(matches!(work.intent(at(62_000), Some(7)), Intent::Abstain(_)));
+        assert!(work.heartbeat.beat(at(70_000)));
+        assert!(!work.may_use(7));
+        work.finish();
+        assert_eq!(work.intent(at(70_000), None), LEAD);
+    }
+
+    #[test]
+    fn follower_with_a_blocked_event_loop_does_not_campaign() {
+        let mut work = Work::new(JobOptions::new());
+        work.heartbeat.beat(at(0));
+        assert_eq!(work.intent(at(9999), None), LEAD);
+        assert!(matches!(work.intent(at(10_000), None), Intent::Abstain(_)));
+    }
+
+    #[test]
+    fn blocked_event_loop_ends_neither_a_scheduled_run_nor_a_term_with_a_watchdog() {
+        let guarded = Work::new(JobOptions::new().watchdog(600 * SECOND));
+        for (mut work, until) in
+            [(scheduled(JobOptions::new()), Time::NEVER), (guarded, at(600_000))]
+        {
+            work.heartbeat.beat(at(0));
+            work.start(at(0), 7);
+            assert_eq!(work.intent(at(300_000), Some(7)), Intent::Lead { until });
+        }
     }
 
     #[test]

@@ -16,7 +16,7 @@ pub const CHECK_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Longer than a check that times out and the intervals around it, so that a single failure
 /// withdraws nothing.
-const HEALTH_TTL: Duration = Duration::from_secs(10);
+pub(crate) const HEALTH_TTL: Duration = Duration::from_secs(10);
 
 #[derive(Debug)]
 pub(super) struct Health {

@@ -937,6 +937,15 @@ namespace ClusterGossip.Interop
         }
 
         /// <summary>
+        /// Reports that the event loop that runs a job, a candidate or a schedule is responsive.
+        /// </summary>
+        internal static void gossip_job_heartbeat(ulong watch)
+        {
+            int status = TryCalls.gossip_job_heartbeat(watch);
+            Errors.Check(status);
+        }
+
+        /// <summary>
         /// Reports that the work of a term has failed, and learns whether the job should go on.
         /// </summary>
         internal static int gossip_term_failed(ulong watch, ulong term, Bytes message)
@@ -2670,6 +2679,14 @@ namespace ClusterGossip.Interop
         {
             int status;
             status = Native.gossip_term_progress(watch, term);
+            return status;
+        }
+
+        [MethodImpl(MethodImplOptions.NoInlining)]
+        internal static int gossip_job_heartbeat(ulong watch)
+        {
+            int status;
+            status = Native.gossip_job_heartbeat(watch);
             return status;
         }
 

@@ -1401,6 +1401,12 @@ namespace ClusterGossip.Interop
         internal static extern int gossip_term_progress(ulong watch, ulong term);
 
         /// <summary>
+        /// Reports that the event loop that runs a job, a candidate or a schedule is responsive.
+        /// </summary>
+        [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
+        internal static extern int gossip_job_heartbeat(ulong watch);
+
+        /// <summary>
         /// Reports that the work of a term has failed, and learns whether the job should go on.
         /// </summary>
         [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]

@@ -166,6 +166,7 @@ export declare namespace gossip_term_wait_end {
     var async: (watch: number, term: number | bigint, timeoutMs: number) => Promise<true | undefined>;
 }
 export declare function gossip_term_progress(watch: number, term: number | bigint): void;
+export declare function gossip_job_heartbeat(watch: number): void;
 export declare function gossip_term_failed(watch: number, term: number | bigint, message: string | Uint8Array): number;
 export declare function gossip_term_done(watch: number, term: number | bigint): void;
 export declare function gossip_job_stop(job: number): void;

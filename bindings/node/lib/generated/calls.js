@@ -138,6 +138,7 @@ exports.gossip_watch_job = gossip_watch_job;
 exports.gossip_term_wait = gossip_term_wait;
 exports.gossip_term_wait_end = gossip_term_wait_end;
 exports.gossip_term_progress = gossip_term_progress;
+exports.gossip_job_heartbeat = gossip_job_heartbeat;
 exports.gossip_term_failed = gossip_term_failed;
 exports.gossip_term_done = gossip_term_done;
 exports.gossip_job_stop = gossip_job_stop;
@@ -380,6 +381,7 @@ const term_wait_ = declare("gossip_term_wait", "int32", ["uint64", "uint32", "in
     "void *", "size_t"]);
 const term_wait_end_ = declare("gossip_term_wait_end", "int32", ["uint64", "uint64", "int32"]);
 const term_progress_ = declare("gossip_term_progress", "int32", ["uint64", "uint64"]);
+const job_heartbeat_ = declare("gossip_job_heartbeat", "int32", ["uint64"]);
 const term_failed_ = declare("gossip_term_failed", "int32", ["uint64", "uint64", "void *",
     "size_t", "void *"]);
 const term_done_ = declare("gossip_term_done", "int32", ["uint64", "uint64"]);
@@ -1384,6 +1386,11 @@ gossip_term_wait_end.async = async (watch, term, timeoutMs) => {
 };
 function gossip_term_progress(watch, term) {
     const status = term_progress_(watch, (0, convert_1.integer)(term, 0, 2 ** 64, "the term"));
+    if (status !== 0)
+        throw failure(status, (0, exports.gossip_last_error)(status));
+}
+function gossip_job_heartbeat(watch) {
+    const status = job_heartbeat_(watch);
     if (status !== 0)
         throw failure(status, (0, exports.gossip_last_error)(status));
 }

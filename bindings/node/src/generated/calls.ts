@@ -215,6 +215,7 @@ const term_wait_ = declare("gossip_term_wait", "int32", ["uint64", "uint32", "in
   "void *", "size_t"]);
 const term_wait_end_ = declare("gossip_term_wait_end", "int32", ["uint64", "uint64", "int32"]);
 const term_progress_ = declare("gossip_term_progress", "int32", ["uint64", "uint64"]);
+const job_heartbeat_ = declare("gossip_job_heartbeat", "int32", ["uint64"]);
 const term_failed_ = declare("gossip_term_failed", "int32", ["uint64", "uint64", "void *",
   "size_t", "void *"]);
 const term_done_ = declare("gossip_term_done", "int32", ["uint64", "uint64"]);
@@ -1278,6 +1279,11 @@ gossip_term_wait_end.async = async (watch: number, term: number | bigint, timeou
 
 export function gossip_term_progress(watch: number, term: number | bigint): void {
   const status: number = term_progress_(watch, integer(term, 0, 2 ** 64, "the term"));
+  if (status !== 0) throw failure(status, gossip_last_error(status));
+}
+
+export function gossip_job_heartbeat(watch: number): void {
+  const status: number = job_heartbeat_(watch);
   if (status !== 0) throw failure(status, gossip_last_error(status));
 }
 

@@ -1666,6 +1666,14 @@ def gossip_term_progress(watch: Id, term: int) -> None:
         raise _marshal.error(status)
 
 
+# Reports that the event loop that runs a job, a candidate or a schedule is responsive.
+def gossip_job_heartbeat(watch: Id) -> None:
+    library = load()
+    status = library.gossip_job_heartbeat(watch)
+    if status:
+        raise _marshal.error(status)
+
+
 # Reports that the work of a term has failed, and learns whether the job should go on.
 def gossip_term_failed(watch: Id, term: int, message: str | bytes) -> int:
     library = load()

@@ -49,7 +49,8 @@ class Elections(State):
     ) -> None:
         """Like :meth:`run_as_leader`, but runs the work in a task that ends with its term.
 
-        Cancelling this call cancels the work, waits for it, and then releases the lease.
+        Cancelling this call cancels the work, waits for it, and then releases the lease. Without a
+        ``watchdog``, the term also ends when the event loop has been blocked for 60 s.
         """
         job = self.leader_job(name, quorum=quorum, lease=lease, watchdog=watchdog, retry=retry)
         await job.run_async(work)

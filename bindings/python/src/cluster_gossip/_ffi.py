@@ -619,6 +619,8 @@ FUNCTIONS: Dict[str, Tuple[Any, Tuple[Any, ...]]] = {
     "gossip_term_wait_end": (c_int32, (c_uint64, c_uint64, c_int32)),
     # Restarts the watchdog of a job.
     "gossip_term_progress": (c_int32, (c_uint64, c_uint64)),
+    # Reports that the event loop that runs a job, a candidate or a schedule is responsive.
+    "gossip_job_heartbeat": (c_int32, (c_uint64,)),
     # Reports that the work of a term has failed, and learns whether the job should go on.
     "gossip_term_failed": (c_int32, (c_uint64, c_uint64, c_void_p, c_size_t, POINTER(c_int32))),
     # Declares that the work of a term has stopped.

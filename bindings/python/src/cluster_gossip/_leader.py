@@ -10,7 +10,7 @@ from ctypes import c_size_t
 from typing import TYPE_CHECKING, Callable, Literal, Union
 
 from . import _calls, _signals, errors
-from ._constants import ERR_FAILED
+from ._constants import CHECK_INTERVAL_MS, ERR_FAILED
 from ._native import Unique
 from ._times import Seconds, deadline, milliseconds, wait_slice
 from ._watch import Watch
@@ -48,12 +48,20 @@ def election(name: str, quorum: Quorum, lease: Seconds) -> tuple[str, int, int]:
     return name, c_size_t(-1).value if quorum == "auto" else quorum, milliseconds("lease", lease)
 
 
+def _send_heartbeats(watch: int) -> None:
+    """Reports from the event loop until the watch is freed, so that the library notices a hang."""
+    with contextlib.suppress(errors.GossipError):
+        _calls.gossip_job_heartbeat(watch)
+        asyncio.get_running_loop().call_later(CHECK_INTERVAL_MS / 1000, _send_heartbeats, watch)
+
+
 class Candidacy(Watch):
     """A watch whose waits take a term. The work runs until the next wait, or until ``close``."""
 
     #: The result of the last wait; 0 if the job is over.
     term = 0
     _work: Work | None = None
+    _has_heartbeat = False
 
     def __init__(self, node: OpenNode, start: Callable[..., None], *arguments: object) -> None:
         super().__init__(node, start, *arguments)
@@ -73,6 +81,9 @@ class Candidacy(Watch):
     async def next_term_async(self, timeout: Seconds | None) -> int:
         """Like :meth:`next_term`, for work that runs in this event loop."""
         self._end_work()
+        if not self._has_heartbeat:
+            self._has_heartbeat = True
+            _send_heartbeats(self.id)
         try:
             await self.wait_async(0, timeout)
         except (errors.ClosedError, errors.LeftError):
