@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Runtime.CompilerServices;
 using System.Threading;
 using System.Threading.Tasks;
 using ClusterGossip;
@@ -72,6 +73,17 @@ namespace Proto
                 }
             }
 
+            // The node awaits an async void handler together with those that it calls.
+            async void DeliverAndAwait(Change change)
+            {
+                await Task.CompletedTask.ConfigureAwait(false);
+                Deliver(change);
+            }
+
+            if (action.Method.IsDefined(typeof(AsyncStateMachineAttribute), false))
+            {
+                return Begin<TMsg>(filter => node.Subscribe(filter, DeliverAndAwait));
+            }
             return Begin<TMsg>(filter =>
             {
                 // Proto.Actor calls the handlers of an event one after another.

@@ -127,6 +127,12 @@ namespace ClusterGossip
                 {
                     result = pending.AsTask();
                 }
+#else
+                // By name, because netstandard2.0 has this type only in a package.
+                if (result?.GetType().FullName == "System.Threading.Tasks.ValueTask")
+                {
+                    result = result!.GetType().GetMethod("AsTask")!.Invoke(result, null);
+                }
 #endif
                 if (result is Task task)
                 {

@@ -97,6 +97,20 @@ namespace Proto.Tests
             await InTime(system.Cluster().ShutdownCompleted);
         }
 
+        public void FailureOfAnAsyncVoidHandlerIsReported()
+        {
+            Node[] nodes = Pair();
+            ConcurrentQueue<string> failures = new ConcurrentQueue<string>();
+            nodes[0].HandlerFailed += (sender, it) => failures.Enqueue(it.Exception.Message);
+            new ActorSystem(nodes[0]).EventStream.Subscribe(new Action<GossipUpdate>(async _ =>
+            {
+                await Task.Yield();
+                throw new InvalidOperationException("late");
+            }));
+            nodes[1].Set("number", 1);
+            Until("it is reported", () => failures.Contains("late"));
+        }
+
         public async Task StateIsReadWithItsAge()
         {
             Node[] nodes = Pair();
