@@ -260,10 +260,10 @@ impl Store {
         routing.receivers.pop().filter(|life| !refused.contains(life))
     }
 
-    /// Whether an open request rides out an outage of its receiver. By default, a request to all
-    /// members does not, because one lost host would delay the replies of the others.
+    /// Whether an open request rides out an outage of its receiver. A request to all members does
+    /// not, because one lost host would delay the replies of the others.
     fn waits_in_grace(&self, to: To<'_>) -> bool {
-        // A default grace must not delay a failure that the caller relies on.
+        // Failing at the receiver's death lets the caller retry elsewhere, so waiting is opt-in.
         let is_chosen = self.settings().is_message_grace_explicit;
         to.is_with_grace() || is_chosen && !to.is_broadcast()
     }
