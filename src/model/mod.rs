@@ -49,6 +49,7 @@ pub use messaging::{ListenOptions, Listener, ReplyStatus, To};
 pub use metric::Metric;
 pub use ring_range::RingRange;
 pub use sealing::{KEYS_MAX, KeyIds, SealMode, Sealing};
+pub(crate) use service::HEALTH_TTL;
 pub use service::{EndpointState, ServiceAddress};
 pub use stage::JoinStage;
 pub use state_disk::StateDisk;

@@ -2,11 +2,16 @@
 
 use std::net::IpAddr;
 use std::ops::Range;
+use std::time::Duration;
 
 use crate::error::{Error, Result, Status, shown};
 
 /// Maximum length of an endpoint in bytes, so that its entry fits in a datagram.
 const ENDPOINT_MAX: usize = 512;
+
+/// How long an application's report of its health is valid. It is longer than a check that times
+/// out and the intervals around it, so that a single failure withdraws nothing.
+pub(crate) const HEALTH_TTL: Duration = Duration::from_secs(10);
 
 /// The state of one member's endpoint. Clients prefer the earlier variants.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]

@@ -130,7 +130,8 @@ test("the watchdog ends a term while the event loop is blocked", async (t) => {
 
 slowTest("a leader reports a blocked event loop", async (t) => {
   const [node] = (await start(t)).nodes;
-  const isReported = () => node.entries("cluster:warnings").some((it) => /job_blocked/.test(it.value));
+  const isReported = () =>
+    node.entries("cluster:warnings").some((it) => /job_blocked/.test(it.value));
   await node.leading("job", NO_VOTE, () => {
     const end = Date.now() + 60_000;
     while (!isReported() && Date.now() < end) {

@@ -16,11 +16,12 @@ use crate::runtime::host::blocking::Job;
 use crate::runtime::host::file_lock::FileLock;
 use crate::runtime::net::inbox::Input;
 use crate::runtime::net::io::Net;
-use crate::runtime::task::node_core::TARGET;
 use crate::runtime::task::state_dir::StateDir;
 use crate::runtime::task::state_file::disk;
 use crate::store::Store;
 use crate::wire::proto::cluster_gossip::SavedElections;
+
+const TARGET: &str = "runtime";
 
 /// More than the largest content: 256 elections, each with two sets of 32 IPv6 addresses.
 const SIZE_MAX: usize = 2 << 20;

@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use crate::store::services::HEALTH_TTL;
+use crate::model::HEALTH_TTL;
 use crate::time::Time;
 
 /// Silence after which a leader loses its term. A blocked loop cannot be told to stop, so its

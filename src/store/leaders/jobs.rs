@@ -3,11 +3,11 @@
 use std::sync::Arc;
 
 use crate::error::{Error, Result, Status, shown};
+use crate::model::HEALTH_TTL;
 use crate::model::event::{Level, leadership};
 use crate::store::Store;
 use crate::store::leaders::{Seat, TARGET, leader_of};
 use crate::store::news::News;
-use crate::store::services::HEALTH_TTL;
 use crate::time::Time;
 
 impl Store {

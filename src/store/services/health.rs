@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use crate::model::EndpointState;
+use crate::model::{EndpointState, HEALTH_TTL};
 use crate::time::Time;
 
 /// Time between the end of one check and the start of the next.
@@ -13,10 +13,6 @@ pub const CHECK_INTERVAL: Duration = Duration::from_secs(2);
 
 /// Time after which a check that can be canceled counts as failed.
 pub const CHECK_TIMEOUT: Duration = Duration::from_secs(5);
-
-/// Longer than a check that times out and the intervals around it, so that a single failure
-/// withdraws nothing.
-pub(crate) const HEALTH_TTL: Duration = Duration::from_secs(10);
 
 #[derive(Debug)]
 pub(super) struct Health {

@@ -22,7 +22,6 @@ use crate::store::{SetRequest, Store};
 use crate::time::Time;
 use crate::wire::value::{self, Plain};
 pub use discovery::ServiceEndpoint;
-pub(crate) use health::HEALTH_TTL;
 use health::Health;
 pub use health::{CHECK_INTERVAL, CHECK_TIMEOUT};
 
