@@ -277,11 +277,12 @@ def test_dashboard_shows_accepted_plaintext_as_a_notice(host: Host) -> None:
     migrating = '-o name=open -o seal=accept -o "secret=$(cluster-gossip keygen)"'
     host.start("open", f"cluster-gossip agent -a 127.0.0.1:4711 {migrating}")
     host.start("serve", "cluster-gossip -a 127.0.0.1:4711 serve")
-    host.expect("serve", "http://")
+    host.expect("serve", "?token=")
+    token = (host.folder / "serve").read_text().partition("?token=")[2].split()[0]
     (host.folder / "health.py").write_text(
         "import http.client\n"
         "server = http.client.HTTPConnection('127.0.0.1', 4780)\n"
-        "server.request('GET', '/api/health')\n"
+        f"server.request('GET', '/api/health', headers={{'Authorization': 'Bearer {token}'}})\n"
         "print(server.getresponse().read().decode())\n"
     )
     request = f"sleep 1; {sys.executable} health.py"
