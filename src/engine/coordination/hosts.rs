@@ -9,15 +9,12 @@ use crate::engine::Reached;
 use crate::engine::context::Context;
 use crate::engine::effects::Effect;
 use crate::engine::link::outbox::Target;
-use crate::engine::members::hosts::{Access, Host, Hosts, Watch};
+use crate::engine::members::hosts::{Access, EVIDENCE_TTL, Host, Hosts, Watch};
 use crate::model::{Claim, LifeId, MemberStatus};
 use crate::time::Time;
 
 /// Minimum interval between two probes of a host. Housekeeping, which starts them, runs less often.
 const PROBE_INTERVAL: Duration = Duration::from_millis(500);
-
-/// How long a refusal or an exit shows that no member runs on a host. It spans one late probe.
-const VACANCY_TIME: Duration = Duration::from_secs(3);
 
 /// Maximum number of probes at once. Each takes a file descriptor.
 const PROBES_MAX: usize = 32;
@@ -69,8 +66,11 @@ impl Hosts {
             let is_live = matches!(access, Access::Reached) || is_in(&self.live);
             let mut watch = former.remove(&host).unwrap_or_else(|| Watch::new(cx.now, is_live));
             watch.access = access;
+            if !watch.is_live {
+                watch.live_since = cx.now;
+            }
             if std::mem::replace(&mut watch.is_live, is_live) && !is_live {
-                watch.vacant_until = cx.now + VACANCY_TIME * u32::from(has_exited(cx, &host));
+                watch.vacant_until = cx.now + EVIDENCE_TTL * u32::from(has_exited(cx, &host));
             }
             watch.is_retired = is_in(&self.retired) || !is_live && is_banned(cx, &host);
             has_changed |= watch.settle(cx);
@@ -104,7 +104,7 @@ impl Hosts {
             return false;
         };
         match reached {
-            Reached::Refused | Reached::Other => watch.vacant_until = cx.now + VACANCY_TIME,
+            Reached::Refused | Reached::Other => watch.vacant_until = cx.now + EVIDENCE_TTL,
             Reached::Silent | Reached::Proxy => watch.vacant_until = cx.now,
             // Another application may still reject the greeting.
             Reached::Accepted => return false,
@@ -112,6 +112,15 @@ impl Hosts {
         let has_changed = watch.settle(cx);
         watch.is_new = false;
         has_changed
+    }
+
+    /// Starts to watch the other hosts anew, if a pause has outlasted the evidence about them.
+    pub(crate) fn on_pause(&mut self, now: Time, pause: Duration, own: IpAddr) {
+        for (host, watch) in &mut self.watches {
+            if pause >= EVIDENCE_TTL && !watch.is_hidden && *host != Host::Ip(own) {
+                (watch.since, watch.live_since) = (now, now);
+            }
+        }
     }
 
     /// Retires the hosts that an operator names, by address or by the ID of their last member.
@@ -134,6 +143,7 @@ impl Watch {
         Watch {
             access: Access::None,
             is_live,
+            live_since: now,
             vacant_until: now,
             is_retired: false,
             has_timed_out: false,

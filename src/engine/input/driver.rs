@@ -342,6 +342,8 @@ impl Engine {
         cx.sealer.end_salt();
         cx.effects.push(Effect::MayBeRestored);
         self.copies.on_pause(cx.now, pause);
+        let own = cx.members.local().claim.address.ip();
+        cx.members.hosts.on_pause(cx.now, pause, own);
         if pause >= cx.settings.departed_grace {
             // They may have held this node dead, and removed its entries.
             self.deliveries.forget_proofs(cx);

@@ -6,6 +6,7 @@ use std::net::SocketAddr;
 use cluster_gossip::LeaderOptions;
 use cluster_gossip::engine::Outcome;
 use cluster_gossip::model::Holders;
+use gossip_sim::faults::hosts;
 use gossip_sim::run::{MS, SECOND, must, seeds};
 use gossip_sim::world::{Network, Start, World};
 
@@ -303,7 +304,7 @@ fn seed_that_restarts_cut_off_confirms_no_majority() {
 fn last_pod_leads_while_a_cached_name_lists_those_that_have_left() {
     for seed in seeds(3) {
         let mut hosts = Hosts::new(seed, 0, false);
-        hosts.world.dns.set("pods:4711", (0..3).map(address).collect());
+        hosts.world.dns.set("pods", (0..3).map(address).collect());
         for host in 0..3 {
             let start = Start {
                 id: format!("pod{host}"),
@@ -320,8 +321,29 @@ fn last_pod_leads_while_a_cached_name_lists_those_that_have_left() {
         (0..2).for_each(|node| hosts.world.nodes[node].host_lost = true);
         assert_eq!([hosts.leader_after(3), hosts.leader_after(27)], [2, 2], "seed {seed}");
         let terms = hosts.world.sum("terms_begun");
-        hosts.world.dns.set("pods:4711", vec![address(2)]);
+        hosts.world.dns.set("pods", vec![address(2)]);
         hosts.leader_after(90);
         assert_eq!(hosts.world.sum("terms_begun"), terms, "seed {seed}");
+    }
+}
+
+#[test]
+fn random_histories_of_fixed_hosts_have_one_leader() {
+    for seed in seeds(100) {
+        must(seed, hosts::run(seed, 20));
+    }
+}
+
+#[test]
+fn host_that_was_vacant_counts_only_after_a_lease() {
+    for seed in seeds(3) {
+        let mut hosts = Hosts::new(seed, 3, false);
+        hosts.boot(1);
+        hosts.start(0, 0);
+        hosts.require_no_leader();
+        hosts.start(1, 0);
+        hosts.world.run(3 * SECOND);
+        assert_eq!(hosts.world.leaders(NAME), [0; 0], "seed {seed}");
+        hosts.leader_after(10);
     }
 }

@@ -177,6 +177,9 @@ pub fn run(seed: u64, adversary: &Adversary) -> Result<Report, String> {
     if adversary.workloads.contains(&Workload::Dns) {
         return super::dns::run(seed, super::dns::Incident::of(seed));
     }
+    if adversary.workloads.contains(&Workload::Hosts) {
+        return super::hosts::run(seed, adversary.faults);
+    }
     Run::new(seed, adversary).whole()
 }
 

@@ -6,6 +6,7 @@ pub mod dns;
 mod fault;
 pub mod forge;
 pub mod forged_messages;
+pub mod hosts;
 mod inject;
 pub mod lies;
 mod liveness;

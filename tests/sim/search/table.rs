@@ -36,10 +36,11 @@ const fn row(
 
 /// The columns are the name, the weight, the cost, the run and the guards.
 pub const TABLE: &[Configuration] = &[
-    row("workloads", 15, 2.0, workloads, &[TERMS, LEADERS, MESSAGES, JOINING, INHERITANCE]),
+    row("workloads", 13, 2.0, workloads, &[TERMS, LEADERS, MESSAGES, JOINING, INHERITANCE]),
     row("workloads-small", 4, 4.0, workloads_small, &[]),
-    row("elections", 11, 0.3, elections, &[TERMS, LEADERS]),
+    row("elections", 9, 0.3, elections, &[TERMS, LEADERS]),
     row("elections-links", 3, 0.1, elections_links, &[TERMS]),
+    row("hosts", 4, 0.1, hosts, &[]),
     row("registry", 8, 0.4, registry, &[TERMS]),
     row("dns", 2, 0.2, dns, &[]),
     row("schedules", 3, 0.3, schedules, &[SCHEDULES]),
@@ -90,6 +91,11 @@ fn elections_links(_seed: u64) -> Adversary {
     use Fault::*;
     let only = vec![CutLink, Resign, Isolate, Delay, Reordering];
     Adversary { only, ..short(3, &[Workload::Leases]) }
+}
+
+/// Restarts and partitions of hosts that are all seeds, where no second leader is allowed.
+fn hosts(_seed: u64) -> Adversary {
+    short(3, &[Workload::Hosts])
 }
 
 /// Elections with a registry, which must survive the loss of any hosts.

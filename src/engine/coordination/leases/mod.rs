@@ -154,6 +154,7 @@ impl Leases {
             for address in retired.map(|known| known.address).collect::<Vec<_>>() {
                 peers.on_refused(cx, address);
             }
+            peers.retire_unidentified(cx, ids);
         }
     }
 

@@ -71,6 +71,13 @@ impl Peer {
         matches!(self.liveness, Liveness::Unreachable(_))
     }
 
+    fn end_if_unreachable(&mut self, cx: &Context) {
+        if self.is_unreachable() {
+            let wait = self.lease.max(cx.settings.join_retry_max);
+            self.liveness = Liveness::Terminated(cx.clocks.steady + wait);
+        }
+    }
+
     fn is_terminated(&self) -> bool {
         matches!(self.liveness, Liveness::Terminated(_) | Liveness::Retired)
     }
@@ -352,9 +359,18 @@ impl Peers {
     pub(super) fn on_refused(&mut self, cx: &Context, address: SocketAddr) {
         for peer in self.all.values_mut() {
             let was_there = peer.identity.as_ref().is_some_and(|known| known.address == address);
-            if was_there && peer.is_unreachable() {
-                let wait = peer.lease.max(cx.settings.join_retry_max);
-                peer.liveness = Liveness::Terminated(cx.clocks.steady + wait);
+            if was_there {
+                peer.end_if_unreachable(cx);
+            }
+        }
+    }
+
+    /// Retires voters by their instance IDs, which is all that is known of a voter that was lost
+    /// together with the leader that had just added it.
+    pub(super) fn retire_unidentified(&mut self, cx: &Context, ids: &[String]) {
+        for (life, peer) in &mut self.all {
+            if peer.identity.is_none() && ids.contains(&format!("{life:?}")) {
+                peer.end_if_unreachable(cx);
             }
         }
     }

@@ -6,18 +6,20 @@
 //! without a majority of the voters needs [`excludes_rival`] to hold for each list of hosts that
 //! the other side may go by.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::time::Duration;
 
 use super::peers::Peers;
 use super::voter::Voter;
 use crate::engine::context::Context;
-use crate::engine::members::hosts::Host;
+use crate::engine::effects::Effect;
 use crate::engine::members::hosts::rule::{
     Presence, excludes_rival, is_live_majority, keeps_rival_out,
 };
-use crate::model::{VOTERS_MAX, Voters};
+use crate::engine::members::hosts::{EVIDENCE_TTL, Host};
+use crate::model::{LifeId, MemberStatus, VOTERS_MAX, Voters};
+use crate::store::leaders::Candidate;
 use crate::time::Time;
 use crate::wire::proto::cluster_gossip::{SavedVoters, VoterHost};
 
@@ -57,12 +59,40 @@ fn states<'a>(
     hosts: impl IntoIterator<Item = &'a Host>,
     age: Duration,
 ) -> Vec<(Host, Presence)> {
-    let presence = |host| cx.members.hosts.presence(host, cx.now.back(age));
+    let presence = |host| cx.members.hosts.lasting_presence(host, cx.now.back(age));
     hosts.into_iter().map(|host| (host.clone(), presence(host))).collect()
 }
 
 fn presences(hosts: &[(Host, Presence)]) -> Vec<Presence> {
     hosts.iter().map(|(_, presence)| *presence).collect()
+}
+
+/// For each other seed host with live members: the one that was heard last, and when.
+fn last_contacts(cx: &Context) -> BTreeMap<Host, (Time, LifeId)> {
+    let own = cx.members.local().claim.address.ip();
+    let mut contacts = BTreeMap::<Host, (Time, LifeId)>::new();
+    for (life, member) in cx.members.others() {
+        let (ip, contact) = (member.claim.address.ip(), (member.peer.contact().heard, life));
+        if member.claim.status == MemberStatus::Alive
+            && ip != own
+            && cx.members.hosts.seeds.binary_search(&Host::Ip(ip)).is_ok()
+        {
+            let last = contacts.entry(Host::Ip(ip)).or_insert(contact);
+            *last = contact.max(*last);
+        }
+    }
+    contacts
+}
+
+/// The states of the seed hosts, of which those without a recent packet count as hidden. The
+/// member list alone can show a host for many seconds after a partition has taken it away.
+fn verified_seeds(cx: &Context, age: Duration) -> Vec<Presence> {
+    let contacts = last_contacts(cx);
+    let verify = |host| match contacts.get(host) {
+        Some((heard, _)) if *heard + EVIDENCE_TTL <= cx.now => Presence::Hidden,
+        _ => cx.members.hosts.presence(host, cx.now.back(age)),
+    };
+    cx.members.hosts.seeds.iter().map(verify).collect()
 }
 
 /// The addresses of the participants that have not terminated.
@@ -75,10 +105,13 @@ impl Voter {
     /// Notes when the election becomes [established](Voter::is_established).
     pub(super) fn review_seed_hosts(&mut self, cx: &Context) {
         if !self.is_established && !self.machine.voters().is_empty() {
-            let seeds = states(cx, &cx.members.hosts.seeds, self.peers.lease_max());
-            self.is_established = self.field.holders.iter().any(|it| !it.history.is_provisional)
+            let seeds = verified_seeds(cx, self.peers.lease_max());
+            // After a reunion, other members may speak of the voters of another side.
+            let issuer = self.machine.voters().version.leader;
+            let vouches = |it: &Candidate| it.life() == issuer && !it.history.is_provisional;
+            self.is_established = self.field.holders.iter().any(vouches)
                 || seeds.is_empty()
-                || is_live_majority(&presences(&seeds));
+                || is_live_majority(&seeds);
         }
     }
 
@@ -97,15 +130,44 @@ impl Voter {
     }
 
     /// Whether even a majority of the voters is not enough. Hosts must have been found for `age`.
+    /// `is_new`: this node has not watched them for that long, so it may have missed a reunion.
     ///
     /// Suppose that A starts alone, and the seeds B and C refuse connections. They can start behind
     /// a partition at any time, and are then a majority. So A must stop when they fall silent.
-    pub(super) fn may_be_outvoted(&self, cx: &Context, age: Duration) -> bool {
+    pub(super) fn may_be_outvoted(&self, cx: &Context, age: Duration, is_new: bool) -> bool {
+        is_new && cx.members.hosts.seeds.len() > 1 && self.depends_on_seeds(cx, false)
+            || self.depends_on_seeds(cx, self.machine.round().is_some())
+                && !keeps_rival_out(&verified_seeds(cx, age))
+    }
+
+    /// Whether a majority of the seed hosts may know nothing of the voters. `is_counting`: the
+    /// voters have been asked, so only those that respond count.
+    fn depends_on_seeds(&self, cx: &Context, is_counting: bool) -> bool {
         let seeds = &cx.members.hosts.seeds;
         let address = |life| self.peers.address(life).unwrap_or(cx.members.local().claim.address);
-        let hosts: BTreeSet<_> = self.machine.voters().iter().map(|it| address(it).ip()).collect();
-        let is_settled = self.is_established && 2 * hosts.len() >= seeds.len().min(VOTERS_MAX);
-        !is_settled && !keeps_rival_out(&presences(&states(cx, seeds, age)))
+        // A leader that wins the tie needs no answers, so its voters may have restarted unnoticed.
+        let is_heard = |life| {
+            cx.members.get(life).is_some_and(|it| cx.now < it.peer.contact().heard + EVIDENCE_TTL)
+        };
+        let counts = |life: &LifeId| *life == cx.me() || !is_counting || is_heard(*life);
+        let voters = self.machine.voters().iter().filter(counts);
+        let hosts: BTreeSet<_> = voters.map(|life| Host::Ip(address(life).ip())).collect();
+        // Either of two hosts may go on alone, as long as the other keeps its state directory.
+        let wins_tie = seeds.len() <= 2 || hosts.contains(&seeds[0]);
+        let covers_seeds = 2 * hosts.len() + usize::from(wins_tie) > seeds.len().min(VOTERS_MAX);
+        !(self.is_established && covers_seeds)
+    }
+
+    /// Probes the seed hosts that this node depends on, and has not heard for a third of
+    /// [`EVIDENCE_TTL`]. Returns whether there were any.
+    pub(super) fn probe_seed_hosts(&self, cx: &mut Context) -> bool {
+        if !self.depends_on_seeds(cx, self.machine.round().is_some()) {
+            return false;
+        }
+        let mut contacts = last_contacts(cx);
+        contacts.retain(|_, (heard, _)| *heard + EVIDENCE_TTL / 3 <= cx.now);
+        contacts.values().for_each(|(_, life)| cx.effects.push(Effect::NeedsProbe(*life)));
+        !contacts.is_empty()
     }
 
     /// Why this node may not start a term without a majority of the voters, if it may not.
@@ -144,7 +206,7 @@ impl Voter {
             && (saved.disk_id == cx.members.hosts.disk_id || disks.any(|id| id == saved.disk_id));
         let presence = match has_moved_here {
             true => Presence::Live,
-            false => cx.members.hosts.presence(&host, cx.now.back(age)),
+            false => cx.members.hosts.lasting_presence(&host, cx.now.back(age)),
         };
         Some((host, presence))
     }

@@ -38,6 +38,8 @@ pub(super) struct Vote {
     /// The last round that was sent, and when to retransmit it.
     retransmit: (u64, Time),
     query_at: Time,
+    /// When this node last probed the seed hosts.
+    probed_at: Time,
     /// Until when this node searches for the replacements of terminated voters.
     search_until: Time,
 }
@@ -87,11 +89,12 @@ impl Vote {
         let now = cx.clocks.steady;
         let leads = matches!(voter.machine.state(), State::Leading { .. });
         let age = if leads { Duration::ZERO } else { voter.peers.lease_max() };
+        let may_bootstrap = self.bootstrap_at(voter) <= now;
         Evidence {
-            may_bootstrap: self.bootstrap_at(voter) <= now,
+            may_bootstrap,
             bars_recovery: self.awaits_registry(cx, voter)
                 || !leads && voter.doubt_of_recovery(cx).is_some(),
-            bars_majority: voter.may_be_outvoted(cx, age),
+            bars_majority: voter.may_be_outvoted(cx, age, !leads && !may_bootstrap),
             needs_all: cx.members.registry.needs_all(),
             ..voter.peers.evidence(now)
         }
@@ -123,6 +126,7 @@ impl Vote {
             office.quiet_until = now + interval.mul_f64(cx.rng.random());
         }
         voter.on_timeout(cx);
+        let answers_at = self.probe_seed_hosts(cx, voter, office.options);
         let review_at = self.review_voters(cx, voter, office.options);
         if self.next_round(cx, voter, office) <= now {
             if office.tenure.is_some() {
@@ -142,8 +146,28 @@ impl Vote {
             office.tenure.map(|tenure| tenure.until),
             voter.machine.round().map(|round| self.retransmit.1.min(round.sent + interval)),
             review_at,
+            answers_at,
         ];
         times.into_iter().flatten().fold(self.next_round(cx, voter, office), Time::min)
+    }
+
+    /// Keeps the evidence about the seed hosts current while this node leads, or may have to.
+    /// Returns when to look at the answers.
+    fn probe_seed_hosts(
+        &mut self,
+        cx: &mut Context,
+        voter: &Voter,
+        options: LeaderOptions,
+    ) -> Option<Time> {
+        let now = cx.clocks.steady;
+        if options.is_auto_quorum()
+            && leader_of(&voter.field.others).is_none()
+            && self.probed_at + cx.settings.probe_timeout <= now
+            && voter.probe_seed_hosts(cx)
+        {
+            self.probed_at = now;
+        }
+        Some(self.probed_at + TURN).filter(|at| now < *at)
     }
 
     /// Lets a leader that has resigned finish changing the voters, and then releases its lease.
@@ -359,7 +383,7 @@ impl Vote {
         let unreachable: Vec<String> = (voter.peers.unreachable(voters))
             .map(|(life, peer)| match &peer.identity {
                 Some(known) => format!("{:?} at {}", known.id.as_str(), known.address),
-                None => format!("instance {life:?}"),
+                None => format!("{life:?}, which needs --exact-id"),
             })
             .collect();
         if !unreachable.is_empty() && self.electable_since.is_none() {

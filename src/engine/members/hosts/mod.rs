@@ -6,9 +6,14 @@ pub(in crate::engine) mod rule;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::net::{IpAddr, SocketAddr};
+use std::time::Duration;
 
 use crate::time::Time;
 use rule::Presence;
+
+/// How long a packet, a refusal or an exit shows that a host is on this side of any partition. It
+/// spans one late probe.
+pub(crate) const EVIDENCE_TTL: Duration = Duration::from_secs(3);
 
 /// A host, in the order that breaks ties.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -42,6 +47,8 @@ pub(crate) enum Access {
 pub(crate) struct Watch {
     pub access: Access,
     pub is_live: bool,
+    /// When this node found it live.
+    pub live_since: Time,
     pub vacant_until: Time,
     pub is_retired: bool,
     /// It has been hidden for `voter_timeout`.
@@ -82,6 +89,16 @@ impl Hosts {
             (Some(_), _) => Presence::Vacant,
             (None, Host::Ip(ip)) if self.is_live(*ip) => Presence::Live,
             (None, _) => Presence::Hidden,
+        }
+    }
+
+    /// Like [`Hosts::presence`], but a host that has only just become live counts as vacant. A
+    /// leader on another side may have renewed its lease on an earlier sign from that host.
+    pub(crate) fn lasting_presence(&self, host: &Host, since: Time) -> Presence {
+        let is_recent = |watch: &Watch| since < watch.live_since + EVIDENCE_TTL;
+        match self.presence(host, since) {
+            Presence::Live if self.watches.get(host).is_some_and(is_recent) => Presence::Vacant,
+            presence => presence,
         }
     }
 

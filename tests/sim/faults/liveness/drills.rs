@@ -125,7 +125,8 @@ impl Run<'_> {
                 | Workload::Roster
                 | Workload::Bans
                 | Workload::Schedules
-                | Workload::Dns => {}
+                | Workload::Dns
+                | Workload::Hosts => {}
             }
         }
         let has_registry = self.world.nodes.iter().all(|node| node.settings.has_registry());

@@ -47,6 +47,8 @@ pub enum Workload {
     Schedules,
     /// An election goes through one [incident of DNS](super::dns), instead of the usual faults.
     Dns,
+    /// An election goes through [restarts and partitions of fixed hosts](super::hosts) instead.
+    Hosts,
 }
 
 impl Workload {
@@ -65,7 +67,8 @@ impl Workload {
         if text == "all" {
             return Ok(Workload::ALL.to_vec());
         }
-        let known = [&Workload::ALL[..], &[Workload::Schedules, Workload::Dns]].concat();
+        let known =
+            [&Workload::ALL[..], &[Workload::Schedules, Workload::Dns, Workload::Hosts]].concat();
         let parse = |name: &str| {
             let is_named = |one: &Workload| format!("{one:?}").eq_ignore_ascii_case(name);
             let unknown = || format!("unknown workload {name:?}; use all, or {known:?}");
