@@ -145,13 +145,18 @@ impl Voter {
     fn depends_on_seeds(&self, cx: &Context, is_counting: bool) -> bool {
         let seeds = &cx.members.hosts.seeds;
         let address = |life| self.peers.address(life).unwrap_or(cx.members.local().claim.address);
-        // A leader that wins the tie needs no answers, so its voters may have restarted unnoticed.
+        let host = |life| Host::Ip(address(life).ip());
         let is_heard = |life| {
             cx.members.get(life).is_some_and(|it| cx.now < it.peer.contact().heard + EVIDENCE_TTL)
         };
-        let counts = |life: &LifeId| *life == cx.me() || !is_counting || is_heard(*life);
-        let voters = self.machine.voters().iter().filter(counts);
-        let hosts: BTreeSet<_> = voters.map(|life| Host::Ip(address(life).ip())).collect();
+        let responds = |life: &LifeId| {
+            *life == cx.me() || self.peers.is_present(*life) && !is_counting || is_heard(*life)
+        };
+        let all: BTreeSet<Host> = self.machine.voters().iter().map(host).collect();
+        let reached: BTreeSet<Host> =
+            self.machine.voters().iter().filter(responds).map(host).collect();
+        // A leader that wins the tie needs no answers, so its voters may have restarted unnoticed.
+        let hosts = if 2 * reached.len() > all.len() { all } else { reached };
         // Either of two hosts may go on alone, as long as the other keeps its state directory.
         let wins_tie = seeds.len() <= 2 || hosts.contains(&seeds[0]);
         let covers_seeds = 2 * hosts.len() + usize::from(wins_tie) > seeds.len().min(VOTERS_MAX);
