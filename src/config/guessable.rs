@@ -70,10 +70,11 @@ fn is_path(text: &str) -> bool {
         || starts_with_any(&["/", "./", "../", "~/"]) && is_name(&text[1..]) && !has_uppercase(text)
 }
 
-/// Whether `text` only repeats a part that is too short to be a secret.
+/// Whether `text` only repeats a short part. A part of half the minimum length may be a random
+/// password that was doubled to reach the minimum.
 fn is_repetition(text: &str) -> bool {
     let bytes = text.as_bytes();
-    let mut periods = (1..SECRET_MIN).take_while(|period| 2 * period <= bytes.len());
+    let mut periods = (1..SECRET_MIN / 2).take_while(|period| 2 * period <= bytes.len());
     periods.any(|period| bytes[period..] == bytes[..bytes.len() - period])
 }
 
@@ -122,7 +123,7 @@ mod tests {
             ("./secrets/shop/cluster-gossip.secret", "path"),
             ("xxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxx", "repeats"),
             ("changemechangemechangemechangemech", "repeats"),
-            ("0123456789abcdef0123456789abcdef", "repeats"),
+            ("01234567890123456789012345678901", "repeats"),
         ] {
             assert!(flaw(secret).is_some_and(|(what, _)| what.contains(expected)), "{secret}");
         }
@@ -146,6 +147,7 @@ mod tests {
                 assert_eq!(flaw(&secret), None, "{secret}");
             }
         }
+        assert_eq!(flaw(&random(&base64, SECRET_MIN / 2).repeat(2)), None);
         // Also if chance puts delimiters at the ends.
         for (start, end) in DELIMITERS.into_iter().chain([("%", "%"), ("$", ""), ("./", "")]) {
             for middle in (0..100).map(|_| random(&printable, SECRET_MIN)) {
