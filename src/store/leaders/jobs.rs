@@ -193,14 +193,14 @@ impl Store {
     fn report_blocked_loop(&self, now: Time, seat: &Seat) {
         let mut state = seat.state.lock();
         // After a pause of the whole process, the lease has expired, and the loop is not to blame.
-        let leads = state.usable().is_some_and(|tenure| now < tenure.until);
+        let leads = matches!(state.tenure, Ok(Some(tenure)) if now < tenure.until);
         if !(leads && state.work.heartbeat.take_report(now)) {
             return;
         }
         drop(state);
         let text = format!(
-            "this node leads {}, but the job's event loop has been blocked for {} s; move \
-             blocking calls to a thread",
+            "the event loop of the job {} was blocked for {} s while this node was its leader; \
+             move blocking calls to a thread",
             shown(&seat.name),
             HEALTH_TTL.as_secs()
         );
