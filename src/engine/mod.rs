@@ -468,6 +468,7 @@ impl Engine {
     }
 
     fn on_generation_raised(&mut self, former: u64) {
+        self.messaging.on_generation_raised(&self.cx);
         self.bans.on_generation_raised(&mut self.cx, former);
         // Members that admitted another process with this node's ID have removed its entries.
         self.deliveries.forget_proofs(&mut self.cx);

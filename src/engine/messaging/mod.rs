@@ -131,6 +131,14 @@ impl Messaging {
         self.reunions.on_own_death(cx, incarnation);
     }
 
+    /// Handles the news that another process has had this node's ID. Senders skipped this node
+    /// meanwhile, and did not count it as absent.
+    pub(crate) fn on_generation_raised(&self, cx: &Context) {
+        if cx.store.is_synced() {
+            lanes::report_gap(cx, cx.me());
+        }
+    }
+
     pub(crate) fn on_member_changed(&mut self, cx: &Context, life: LifeId) {
         if life == cx.me() {
             return;

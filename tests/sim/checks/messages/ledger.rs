@@ -98,10 +98,11 @@ impl Ledger {
         self.exits.contains(&(node, leaver))
     }
 
-    /// Whether `node` has seen the absence of a member that has left. It sends a gap in that
-    /// member's place when it learns of the exit, which may cause no event.
+    /// Whether `node` has seen or heard of the absence of a member that has left. It sends a gap in
+    /// that member's place when it learns of the exit, which may cause no event.
     fn stands_in(&self, node: usize, has_left: &impl Fn(usize) -> bool) -> bool {
-        self.separated.iter().any(|pair| pair.0 == node && has_left(pair.1))
+        let heard = self.met_late.iter().filter(|pair| self.was_absent(pair.1));
+        self.separated.iter().chain(heard).any(|pair| pair.0 == node && has_left(pair.1))
     }
 
     pub fn on_left(&mut self, pair: Pair, is_this_instance: bool) {
