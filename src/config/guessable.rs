@@ -95,7 +95,7 @@ pub(super) fn flaw(secret: &str) -> Option<(&'static str, &'static str)> {
 #[cfg(test)]
 mod tests {
     use rand::rngs::SmallRng;
-    use rand::{Rng, SeedableRng};
+    use rand::{RngExt, SeedableRng};
 
     use super::*;
 

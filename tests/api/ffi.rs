@@ -532,7 +532,7 @@ fn error_message_of_any_length_fits_errbuf() {
     // Escaped in a message, such a key can be five times its maximum length.
     for part in ["\u{1}", "\u{e0001}", "\"", "\0", "é", "a"] {
         let long = part.repeat(255 / part.len());
-        let reserved = format!("cluster:{}", &part.repeat(247 / part.len()));
+        let reserved = format!("cluster:{}", part.repeat(247 / part.len()));
         for (k, value, wanted, end) in [
             (&reserved, 1, ReservedKey, "choose another key"),
             (&long, 11, ValueTooLarge, "is 11 bytes long; max_value_size is 10"),

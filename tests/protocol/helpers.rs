@@ -18,7 +18,7 @@ use gossip_sim::faults::swarm::KEYS;
 use gossip_sim::run::{MS, SECOND, all_hold, cluster, converge, must};
 use gossip_sim::world::{Network, Start, World};
 use rand::rngs::SmallRng;
-use rand::{Rng, RngCore, SeedableRng};
+use rand::{Rng, RngExt, SeedableRng};
 
 pub(crate) fn equal_cluster(seed: u64, net: Network, n: usize) -> World {
     let mut world = World::new(seed, Network::default());

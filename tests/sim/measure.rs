@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use cluster_gossip::time::Time;
-use rand::{Rng, RngCore};
+use rand::{Rng, RngExt};
 
 use crate::checks;
 use crate::run::{MS, SECOND};

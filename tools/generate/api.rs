@@ -138,7 +138,9 @@ impl Types {
             return Type::ObjectOut(short(&path(&inner.elem)));
         }
         match path(&pointer.elem).as_str() {
-            "c_char" if pointer.mutability.is_some() => Type::Buffer,
+            "c_char" if matches!(pointer.mutability, syn::PointerMutability::Mut(_)) => {
+                Type::Buffer
+            }
             "c_char" => Type::Text,
             "u8" | "c_void" => Type::Bytes,
             name if self.ids.contains(name) => Type::IdOut(short(name)),

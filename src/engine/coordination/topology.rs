@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use prost::Message;
-use rand::Rng;
+use rand::RngExt;
 
 use crate::engine::context::Context;
 use crate::engine::membership::local;

@@ -12,7 +12,7 @@ use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use rand::Rng;
+use rand::RngExt;
 
 use crate::collections::hash::HashMap;
 use crate::engine::Reached;

@@ -11,7 +11,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use rand::Rng;
+use rand::RngExt;
 
 use crate::collections::backoff::Backoff;
 use crate::engine::context::Context;

@@ -196,7 +196,7 @@ impl Revival {
             let target = |life: &LifeId| cx.members.claim(*life).map(Claim::target);
             attempt.sample = attempt
                 .side
-                .choose_multiple(&mut cx.rng, cx.tuning.side_sample)
+                .sample(&mut cx.rng, cx.tuning.side_sample)
                 .filter_map(target)
                 .collect();
             if attempt.sample.len() < cx.tuning.side_sample {

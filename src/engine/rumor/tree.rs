@@ -3,7 +3,7 @@
 //! A member serves only the members of its own zone. The origin hands the whole ring to one member
 //! of each other zone, so that one copy crosses to each.
 
-use rand::Rng;
+use rand::RngExt;
 
 use crate::engine::context::Context;
 use crate::engine::members::ring::Ring;

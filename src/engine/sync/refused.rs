@@ -6,7 +6,7 @@
 
 use std::time::Duration;
 
-use rand::Rng;
+use rand::RngExt;
 
 use crate::collections::hash::HashMap;
 use crate::engine::context::Context;

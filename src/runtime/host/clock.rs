@@ -8,8 +8,8 @@
 
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
-use rand::TryRngCore;
-use rand::rngs::OsRng;
+use rand::TryRng;
+use rand::rngs::SysRng;
 
 use crate::error::{Error, Result, Status};
 use crate::model::Clocks;
@@ -82,7 +82,7 @@ pub(crate) fn wall_ms() -> i64 {
 
 /// 64 random bits from the operating system.
 pub(crate) fn random_u64() -> Result<u64> {
-    OsRng.try_next_u64().map_err(no_randomness)
+    SysRng.try_next_u64().map_err(no_randomness)
 }
 
 fn no_randomness(error: impl std::error::Error + Send + Sync + 'static) -> Error {
@@ -92,7 +92,7 @@ fn no_randomness(error: impl std::error::Error + Send + Sync + 'static) -> Error
 
 /// Fills `bytes` with random ones from the operating system.
 pub(crate) fn random_bytes(bytes: &mut [u8]) -> Result<()> {
-    OsRng.try_fill_bytes(bytes).map_err(no_randomness)
+    SysRng.try_fill_bytes(bytes).map_err(no_randomness)
 }
 
 /// A salt for sealed packets: seconds since 1970 in the high half, random bits in the low one.

@@ -120,7 +120,7 @@ impl Worker {
 
     /// Takes a further seat. `None` if the worker ends.
     pub(crate) fn seat(self: &Arc<Self>) -> Option<Seat> {
-        self.tasks.fetch_update(SeqCst, SeqCst, |taken| (taken > 0).then_some(taken + 1)).ok()?;
+        self.tasks.try_update(SeqCst, SeqCst, |taken| (taken > 0).then_some(taken + 1)).ok()?;
         Some(self.counted_seat())
     }
 

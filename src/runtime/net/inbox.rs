@@ -72,7 +72,7 @@ impl MemoryShare {
     /// Takes `more` bytes; returns false if all shares together would exceed `limit`.
     pub(crate) fn grow(&mut self, more: usize, limit: usize) -> bool {
         let take = |used: usize| used.checked_add(more).filter(|&sum| sum <= limit);
-        let taken = self.used.fetch_update(Ordering::AcqRel, Ordering::Acquire, take).is_ok();
+        let taken = self.used.try_update(Ordering::AcqRel, Ordering::Acquire, take).is_ok();
         if taken {
             self.taken += more;
         }

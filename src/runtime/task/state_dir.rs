@@ -109,7 +109,7 @@ fn labels(settings: &Settings, is_loopback: bool) -> Vec<String> {
         // A seed on loopback is a sidecar, which every environment may have.
         let is_telling = |seed: &&String| is_loopback || loopback_for(seed).is_none();
         let seeds: Vec<&String> = settings.seed_names().filter(is_telling).collect();
-        let bind = Some(&settings.bind).filter(|_| is_loopback || seeds.is_empty());
+        let bind = (is_loopback || seeds.is_empty()).then_some(&settings.bind);
         traits.extend(seeds.into_iter().chain(bind).map(|address| address.clone().into()));
     }
     let label = |name: &str, of: &str| {

@@ -115,7 +115,16 @@ fuzz_target!(|input: &[u8]| {
                         cap,
                     )
                 }
-                5 => _ = gossip_delete_seq(gossip_node { id }, key, bytes.len(), ptr::null_mut(), e, cap),
+                5 => {
+                    _ = gossip_delete_seq(
+                        gossip_node { id },
+                        key,
+                        bytes.len(),
+                        ptr::null_mut(),
+                        e,
+                        cap,
+                    )
+                }
                 6 | 7 => {
                     let mut list = ptr::null_mut();
                     let member = if call & 1 == 0 { ptr::null() } else { text.as_ptr() };

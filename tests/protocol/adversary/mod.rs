@@ -11,7 +11,7 @@ use gossip_sim::faults::Fault;
 use gossip_sim::faults::adversary::{self, Adversary, Report};
 use gossip_sim::run::{MS, cluster, seeds_in, variable};
 use gossip_sim::world::{Network, World, pool};
-use rand::Rng;
+use rand::RngExt;
 
 #[test]
 fn equal_seeds_give_equal_runs() {

@@ -13,7 +13,7 @@ use gossip_sim::faults::forge::Forger;
 use gossip_sim::faults::lies::Lie;
 use gossip_sim::run::{MS, SECOND, at_rest, cluster, converge, must, seeds};
 use gossip_sim::world::{Network, World};
-use rand::Rng;
+use rand::RngExt;
 
 /// A delivery that a host waits for.
 struct Pending {

@@ -9,7 +9,7 @@ use cluster_gossip::wire::frame::{self, Record};
 use gossip_sim::checks;
 use gossip_sim::run::{MS, SECOND, all_hold, at_rest, cluster, converge, must, seeds, status};
 use gossip_sim::world::{Latency, Network, Start, World};
-use rand::Rng;
+use rand::RngExt;
 
 use crate::helpers::{forged, known_record, listen, settled, taken, tell, until_dead, writes};
 

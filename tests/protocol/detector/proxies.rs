@@ -7,7 +7,7 @@ use cluster_gossip::model::{Cause, MemberStatus};
 use gossip_sim::checks::observers;
 use gossip_sim::run::{MS, SECOND, all_hold, cluster, converge, seeds};
 use gossip_sim::world::{Carries, Network, Proxy, World};
-use rand::Rng;
+use rand::RngExt;
 
 use crate::helpers::warnings;
 

@@ -135,8 +135,8 @@ fn full_member_sends_observers_to_others() {
     converge(&mut world, 1, 20 * SECOND);
     observe(&mut world, 9);
     catch_up(&mut world, 1, 120);
-    for n in 0..4 {
-        assert_eq!(world.nodes[n].metric("observers"), if n == 0 { 0 } else { 3 });
+    for (n, node) in world.nodes[..4].iter().enumerate() {
+        assert_eq!(node.metric("observers"), if n == 0 { 0 } else { 3 });
     }
 }
 

@@ -8,7 +8,7 @@ use cluster_gossip::time::Time;
 use gossip_sim::figures;
 use gossip_sim::run::{MS, SECOND, cluster, converge};
 use gossip_sim::world::{Latency, Network, World};
-use rand::RngCore;
+use rand::Rng;
 
 /// Time between two turns of a writer.
 const TURN: Duration = Duration::from_millis(2);

@@ -8,7 +8,7 @@ use cluster_gossip::time::Time;
 use gossip_sim::figures;
 use gossip_sim::run::{MS, SECOND, cluster, converge};
 use gossip_sim::world::{Latency, Network, Regions, Uplink, World};
-use rand::Rng;
+use rand::RngExt;
 
 use crate::helpers::noise;
 

@@ -15,7 +15,7 @@ use gossip_sim::faults::script;
 use gossip_sim::run::{MS, SECOND, converge, must, seeds};
 use gossip_sim::world::World;
 use rand::rngs::SmallRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 
 use super::{assert_unharmed, four_writers};
 

@@ -12,7 +12,7 @@ use gossip_sim::checks;
 use gossip_sim::faults::forge::Forger;
 use gossip_sim::run::{MS, SECOND, converge, must, seeds, status};
 use gossip_sim::world::World;
-use rand::Rng;
+use rand::RngExt;
 use rand::seq::IndexedRandom;
 
 use super::{assert_unharmed, four_writers};

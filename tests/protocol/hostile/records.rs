@@ -73,8 +73,8 @@ fn unproven_record_does_not_change_address() {
             tell(&mut world, 2, 0, &record);
             for _ in 0..300 {
                 world.run(10 * MS);
-                for n in 0..8 {
-                    let at = world.nodes[n].store.members.by_id("m1").map(|m| m.address);
+                for (n, node) in world.nodes[..8].iter().enumerate() {
+                    let at = node.store.members.by_id("m1").map(|m| m.address);
                     assert_eq!(at, Some(home), "seed {seed}: at m{n}, {status:?}");
                 }
             }

@@ -9,7 +9,7 @@ use gossip_sim::faults::adversary::{self, Adversary};
 use gossip_sim::faults::swarm::{KEYS, key};
 use gossip_sim::run::{MS, SECOND, converge, must, seeds};
 use gossip_sim::world::{Network, World};
-use rand::Rng;
+use rand::RngExt;
 
 /// Sets mode and keys.
 pub(crate) fn seal(mode: SealMode, keys: &str) -> impl FnOnce(&mut Settings) {

@@ -7,7 +7,7 @@ use gossip_sim::checks;
 use gossip_sim::faults::forge::{Forger, segment};
 use gossip_sim::run::{MS, SECOND, cluster, converge, must, seeds};
 use gossip_sim::world::{Latency, Network, World};
-use rand::Rng;
+use rand::RngExt;
 
 use crate::helpers::{equal_cluster, has, noise, settled};
 

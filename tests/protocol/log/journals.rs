@@ -10,7 +10,7 @@ use gossip_sim::faults::forge::Forger;
 use gossip_sim::faults::lies::Lie;
 use gossip_sim::run::{MS, SECOND, at_rest, cluster, converge, must, seeds};
 use gossip_sim::world::{Network, World};
-use rand::Rng;
+use rand::RngExt;
 
 use crate::helpers::{has, listen, texts_of};
 

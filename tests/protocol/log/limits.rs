@@ -8,7 +8,7 @@ use cluster_gossip::store::SetRequest;
 use gossip_sim::checks;
 use gossip_sim::run::{MS, SECOND, at_rest, cluster, converge, must, seeds};
 use gossip_sim::world::{Network, World};
-use rand::Rng;
+use rand::RngExt;
 
 use crate::helpers::{beat, listen, settled, taken};
 

@@ -9,7 +9,7 @@ use gossip_sim::checks::{self, membership};
 use gossip_sim::faults::forge::{Forger, raw, record_of, segment};
 use gossip_sim::run::{MS, SECOND, all_hold, at_rest, cluster, converge, must, seeds, status};
 use gossip_sim::world::{Network, Start, World};
-use rand::Rng;
+use rand::RngExt;
 
 use crate::helpers::{deployment, forgotten, known_record, new_address, settled, tell, until_dead};
 

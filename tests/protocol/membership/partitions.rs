@@ -5,7 +5,7 @@ use cluster_gossip::model::MemberStatus;
 use gossip_sim::checks::{self, bans};
 use gossip_sim::run::{MS, SECOND, all_hold, at_rest, cluster, converge, must, seeds, status};
 use gossip_sim::world::{Network, Start, World};
-use rand::Rng;
+use rand::RngExt;
 
 use crate::helpers::{settled, until_all_hold, until_dead, writes};
 

@@ -6,7 +6,7 @@ use cluster_gossip::store::SetRequest;
 use gossip_sim::run::{MS, SECOND, at_rest, cluster, converge, must, seeds};
 use gossip_sim::world::{Network, SimNode, World};
 use gossip_sim::{checks, figures};
-use rand::Rng;
+use rand::RngExt;
 
 use crate::helpers::{equal_cluster, has, lossy, noise, settled};
 

@@ -9,7 +9,7 @@ use gossip_sim::run::{MS, SECOND, at_rest, cluster, seeds};
 use gossip_sim::world::{Network, World};
 use rand::rngs::SmallRng;
 use rand::seq::SliceRandom;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 
 const TOPOLOGY: &str = "cluster:topology";
 

@@ -7,7 +7,7 @@ use cluster_gossip::store::merge::Merge;
 use gossip_sim::checks::merged::MergedView;
 use gossip_sim::run::{SECOND, at_rest, cluster, converge, must, seeds};
 use gossip_sim::world::{Network, World};
-use rand::Rng;
+use rand::RngExt;
 
 #[test]
 fn merged_views_agree_with_their_parts_after_faults() {

@@ -13,7 +13,7 @@ use cluster_gossip::store::leaders::Seat;
 use cluster_gossip::store::leaders::schedule::Schedule;
 use cluster_gossip::time::Time;
 use cluster_gossip::wire::schedule::ScheduleRecord;
-use rand::Rng;
+use rand::RngExt;
 
 use crate::run::{MS, SECOND};
 use crate::world::World;

@@ -7,7 +7,7 @@ use std::time::Duration;
 use cluster_gossip::config::Config;
 use cluster_gossip::config::settings::Settings;
 use cluster_gossip::time::Time;
-use rand::Rng;
+use rand::RngExt;
 use rand::rngs::SmallRng;
 use rand::seq::SliceRandom;
 

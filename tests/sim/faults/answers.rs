@@ -1,6 +1,6 @@
 //! Faults that test what hosts are told: consensus, topology, proofs, and the view of observers.
 
-use rand::Rng;
+use rand::RngExt;
 use rand::seq::IndexedRandom;
 
 use super::Fault;

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use cluster_gossip::LeaderOptions;
 use cluster_gossip::time::Time;
-use rand::Rng;
+use rand::RngExt;
 use rand::seq::IndexedRandom;
 
 use super::adversary::Report;

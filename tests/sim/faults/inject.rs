@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use cluster_gossip::model::{Family, NodeState, SealMode};
-use rand::Rng;
+use rand::RngExt;
 
 use super::adversary::{PAUSE_MAX, Run};
 use super::forge::Forger;

@@ -4,7 +4,7 @@ use cluster_gossip::model::RingRange;
 use cluster_gossip::model::{Held, LifeId, MemberStatus};
 use cluster_gossip::wire::frame::{Announcement, DigestRow, Frame, Purpose, Statement, kind};
 use cluster_gossip::wire::segment::{SegmentBuilder, WireEntry};
-use rand::Rng;
+use rand::RngExt;
 use rand::rngs::SmallRng;
 use rand::seq::IndexedRandom;
 

@@ -1,6 +1,6 @@
 //! Faults that strike many members at once. They start batches, groups, vouching and revival.
 
-use rand::Rng;
+use rand::RngExt;
 use rand::seq::SliceRandom;
 
 use super::adversary::Run;

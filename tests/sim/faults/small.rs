@@ -4,7 +4,7 @@ use std::ops::RangeInclusive;
 
 use cluster_gossip::engine::Tuning;
 use rand::rngs::SmallRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 
 /// Minimum number of members for which the thresholds are small: a rumor has a second hop, and each
 /// half of a partition is a side.

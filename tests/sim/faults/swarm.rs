@@ -6,7 +6,7 @@
 
 use rand::rngs::SmallRng;
 use rand::seq::IndexedRandom;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 
 use super::adversary::Adversary;
 use super::{Fault, MASS_FAULTS, OPERATIONS, USUAL_FAULTS, WORKLOAD_FAULTS, small};

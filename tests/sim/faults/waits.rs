@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use cluster_gossip::model::Holders;
-use rand::Rng;
+use rand::RngExt;
 
 use super::Fault;
 use super::adversary::Run;

@@ -31,7 +31,7 @@ use cluster_gossip::wire::proto::cluster_gossip::SavedElections;
 use cluster_gossip::wire::{packet, sealed};
 use hashbrown::HashMap;
 use rand::rngs::SmallRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 
 use agenda::{Agenda, SimEvent};
 pub use balancer::{Balancer, Balancers};
@@ -742,9 +742,7 @@ impl World {
             SimEvent::GreetingUnanswered { node, .. } => Some(*node),
             SimEvent::Beacon { node, .. } | SimEvent::Listed { node, .. } => Some(*node),
             SimEvent::GreetingAnswered { node, .. } | SimEvent::Echo { node, .. } => Some(*node),
-            SimEvent::Progress { node, other, .. } => {
-                Some(*node).filter(|_| self.nodes[*other].running())
-            }
+            SimEvent::Progress { node, other, .. } => self.nodes[*other].running().then_some(*node),
         };
         if let (SimEvent::Datagram { to, from, .. }, Some(ended)) =
             (&what, number.filter(|n| !self.nodes[*n].running()))

@@ -2,7 +2,7 @@
 
 use cluster_gossip::model::SealMode;
 use cluster_gossip::wire::sealed;
-use rand::Rng;
+use rand::RngExt;
 
 use super::agenda::SimEvent;
 use super::{Outgoing, World};

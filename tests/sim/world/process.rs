@@ -18,7 +18,7 @@ use cluster_gossip::time::Time;
 use cluster_gossip::wire::frame::Record;
 use cluster_gossip::wire::proto::cluster_gossip::SavedElections;
 use cluster_gossip::wire::value::{Plain, encode};
-use rand::Rng;
+use rand::RngExt;
 
 use super::agenda::SimEvent;
 use super::candidates::WALL_START_MS;

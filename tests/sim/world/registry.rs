@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use cluster_gossip::model::{Endpoint, Listing};
 use cluster_gossip::time::Time;
-use rand::Rng;
+use rand::RngExt;
 use rand::seq::IndexedRandom;
 
 use super::World;
@@ -88,7 +88,7 @@ impl World {
             _ => {
                 let all = self.addresses_at(now);
                 let count = self.registry.records_max.min(all.len());
-                (all.choose_multiple(&mut self.rng, count).copied().collect(), now + ttl)
+                (all.sample(&mut self.rng, count).copied().collect(), now + ttl)
             }
         };
         self.registry.servers[number].cached = Some((addresses.clone(), expiry));

@@ -1,6 +1,6 @@
 //! Scenarios about entries: how fast they spread, and how many bytes that costs.
 
-use rand::Rng;
+use rand::RngExt;
 
 use super::figures::{Figures, percentile, processor_time};
 use super::options::Options;

@@ -3,7 +3,7 @@
 
 use std::time::Instant;
 
-use rand::Rng;
+use rand::RngExt;
 
 use super::figures::{Figures, processor_time};
 use super::options::Options;

@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use cluster_gossip::model::event::kind;
-use rand::Rng;
+use rand::RngExt;
 
 use super::figures::{Figures, percentile};
 use super::options::Options;

@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use rand::Rng;
+use rand::RngExt;
 use rand::seq::IteratorRandom;
 
 use super::field::TURN;
@@ -312,7 +312,7 @@ impl Vote {
         if self.query_at <= now {
             self.query_at = now + round_time(options.lease);
             let holders = voter.peers.iter().filter(|(_, peer)| peer.is_alive() && peer.has_voters);
-            let asked = holders.map(|(life, _)| life).choose_multiple(&mut cx.rng, QUERY_FANOUT);
+            let asked = holders.map(|(life, _)| life).sample(&mut cx.rng, QUERY_FANOUT);
             voter.send_voters(cx, asked, VotersStep::Query);
             voter.peers.probe(cx, voters);
         }

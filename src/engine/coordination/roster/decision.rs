@@ -166,7 +166,7 @@ fn answer(own: &mut Vote, at: &Situation<'_>) {
 #[cfg(test)]
 mod tests {
     use rand::rngs::SmallRng;
-    use rand::{Rng, SeedableRng};
+    use rand::{RngExt, SeedableRng};
 
     use super::*;
 

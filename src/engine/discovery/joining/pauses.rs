@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use rand::Rng;
+use rand::RngExt;
 
 use crate::collections::backoff::Backoff;
 use crate::engine::context::Context;

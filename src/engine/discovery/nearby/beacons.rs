@@ -8,7 +8,7 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use rand::Rng;
+use rand::RngExt;
 
 use crate::engine::Action;
 use crate::engine::context::Context;

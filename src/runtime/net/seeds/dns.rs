@@ -32,8 +32,12 @@ impl<'a> Query<'a> {
         let mut packet = Packet::new_query(id);
         packet.set_flags(PacketFlag::RECURSION_DESIRED);
         packet.questions.push(Question::new(name.clone(), kind.into(), CLASS::IN.into(), false));
-        *packet.opt_mut() =
-            has_edns.then(|| OPT { opt_codes: Vec::new(), udp_packet_size: EDNS_SIZE, version: 0 });
+        *packet.opt_mut() = has_edns.then(|| OPT {
+            opt_codes: Vec::new(),
+            udp_packet_size: EDNS_SIZE,
+            version: 0,
+            flags: 0,
+        });
         Ok(Query {
             id,
             name,

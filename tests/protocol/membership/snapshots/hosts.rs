@@ -16,7 +16,7 @@ use cluster_gossip::store::{SetRequest, Store, Waker};
 use cluster_gossip::time::Time;
 use cluster_gossip::wire::proto::cluster_gossip::SavedElections;
 use rand::rngs::SmallRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 
 /// Time of one step, and of a packet on its way.
 const TICK: Duration = Duration::from_millis(10);

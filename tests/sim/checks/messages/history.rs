@@ -41,7 +41,7 @@ impl History {
     }
 
     pub(super) fn on_message(&mut self, pair: Pair, number: u64, is_for_one: bool) {
-        let listener = Some(pair.1).filter(|_| !is_for_one);
+        let listener = (!is_for_one).then_some(pair.1);
         self.delivered += u64::from(self.pending.remove(&(number, listener)).is_some());
         // A gap keeps its position among a sender's messages, so it covers no later loss.
         self.gaps.entry((pair, is_for_one)).and_modify(|last| *last = number.min(*last));

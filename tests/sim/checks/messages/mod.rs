@@ -20,7 +20,7 @@ use cluster_gossip::store::messages::sending::Outgoing;
 use cluster_gossip::time::Time;
 use cluster_gossip::{Error, ListenOptions, Listener, MemberStatus, ReplyStatus, Status, To};
 use rand::rngs::SmallRng;
-use rand::{RngCore, SeedableRng};
+use rand::{Rng, SeedableRng};
 
 use crate::run::SECOND;
 use crate::world::{SimNode, World};

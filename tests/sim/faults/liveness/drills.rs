@@ -12,7 +12,7 @@ use std::time::Duration;
 use cluster_gossip::To;
 use cluster_gossip::config::settings::Settings;
 use cluster_gossip::time::Time;
-use rand::Rng;
+use rand::RngExt;
 use rand::seq::{IndexedRandom, SliceRandom};
 
 use super::elections::{ElectionWatch, candidates};

@@ -17,7 +17,7 @@ use std::time::Duration;
 
 use cluster_gossip::To;
 use cluster_gossip::time::Time;
-use rand::Rng;
+use rand::RngExt;
 
 use super::Workload;
 use super::adversary::Run;

@@ -6,7 +6,7 @@ use std::time::Duration;
 use cluster_gossip::To;
 use cluster_gossip::time::Time;
 use rand::rngs::SmallRng;
-use rand::{Rng, RngCore};
+use rand::{Rng, RngExt};
 
 use super::recovery_time;
 use crate::checks;

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use rand::{Rng, RngCore};
+use rand::{Rng, RngExt};
 
 use crate::checks::durability::PERMANENT;
 use crate::checks::{self, bans, shared};

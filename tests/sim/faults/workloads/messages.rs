@@ -1,7 +1,7 @@
 //! The workloads that send messages and requests.
 
 use cluster_gossip::To;
-use rand::Rng;
+use rand::RngExt;
 
 use super::Workload;
 use crate::faults::adversary::Run;

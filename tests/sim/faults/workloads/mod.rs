@@ -10,7 +10,7 @@ use std::time::Duration;
 use cluster_gossip::config::settings::Settings;
 use cluster_gossip::time::Time;
 use cluster_gossip::{LeaderOptions, RosterRule};
-use rand::Rng;
+use rand::RngExt;
 
 use super::adversary::{AGREE_WITHIN, Adversary, Run};
 use crate::checks;

@@ -176,7 +176,7 @@ impl Bootstrap {
             _ => false,
         });
         // If the list is too long, each seed still gets its share.
-        for address in due.choose_multiple(&mut cx.rng, self.table.room()) {
+        for address in due.sample(&mut cx.rng, self.table.room()) {
             let is_started = self.table.probe(cx, address.at);
             self.seed_probes += usize::from(is_started && address.is_seed);
         }
