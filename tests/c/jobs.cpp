@@ -405,7 +405,7 @@ TEST(messages_and_requests_reach_the_selected_listeners) {
     using to = cg::send_to;
     auto a = open("a");
     auto b = join(a, "b");
-    auto inbox = std::move(*cg::queue::try_create());
+    auto inbox = *cg::queue::try_create();
     const auto echo = a.try_on_request("t", [](const cg::entry &it) { return it.value(); });
     const auto listener = b.try_listen("t", inbox, {false, true});
     const auto next = [&] { return entry_of((*inbox.try_take(1, patience))[0]); };

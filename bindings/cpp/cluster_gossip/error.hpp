@@ -3,6 +3,7 @@
 #ifndef CLUSTER_GOSSIP_ERROR_HPP
 #define CLUSTER_GOSSIP_ERROR_HPP
 
+#include <cstdint>
 #include <optional>
 #include <stdexcept>
 #include <string>
