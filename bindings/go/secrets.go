@@ -29,9 +29,6 @@ func (c Config) Redacted() Config {
 
 // Format prints the settings without secrets, for each verb of the package fmt.
 func (c Config) Format(f fmt.State, verb rune) {
-	if formatEmbedder(f, verb) {
-		return
-	}
 	type Config map[string]any // Has the same name for %#v, but no methods.
 	fmt.Fprintf(f, fmt.FormatString(f, verb), Config(c.Redacted()))
 }
@@ -58,9 +55,6 @@ type bareOptions Options
 
 // Format prints the settings without secrets, for each verb of the package fmt.
 func (o Options) Format(f fmt.State, verb rune) {
-	if formatEmbedder(f, verb) {
-		return
-	}
 	type Options bareOptions // Has the same name for %#v.
 	fmt.Fprintf(f, fmt.FormatString(f, verb), Options(o.Redacted()))
 }
