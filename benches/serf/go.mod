@@ -1,6 +1,6 @@
 module serf-bench
 
-go 1.26.0
+go 1.27
 
 tool github.com/hashicorp/serf/cmd/serf
 

@@ -64,7 +64,7 @@ func edgeOperations(ctx context.Context, n *cg.Node, text string) map[string]fun
 		return n.Leading(ctx, name, cg.LeaderOptions{Quorum: cg.QuorumNone, Lease: lease},
 			func(context.Context, *cg.Lead) error { return nil })
 	}
-	agreement := cg.Agreement{KeyPart: cg.KeyPart{Key: "k"}, Tag: text}
+	agreement := cg.Agreement{Key: "k", Tag: text}
 	ban := cg.BanOptions{Duration: duration}
 	return map[string]func() error{
 		"set":            func() error { return last(n.Set(text, one)) },

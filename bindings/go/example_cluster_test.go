@@ -28,7 +28,7 @@ func ExampleNode_Consensus() {
 	b := member("b", a.Address())
 	defer b.Close()
 
-	schema, err := a.Consensus(cg.Agreement{KeyPart: cg.KeyPart{Key: "schema"}, MinMembers: 2})
+	schema, err := a.Consensus(cg.Agreement{Key: "schema", MinMembers: 2})
 	if err != nil {
 		log.Fatal(err)
 	}

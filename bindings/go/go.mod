@@ -1,3 +1,3 @@
 module github.com/cluster-gossip/cluster-gossip/bindings/go
 
-go 1.24
+go 1.27

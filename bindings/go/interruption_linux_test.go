@@ -46,9 +46,7 @@ func TestProgramsInheritNothing(t *testing.T) {
 	}
 	done := make(chan struct{})
 	var opener sync.WaitGroup
-	opener.Add(1)
-	go func() {
-		defer opener.Done()
+	opener.Go(func() {
 		for {
 			select {
 			case <-done:
@@ -59,7 +57,7 @@ func TestProgramsInheritNothing(t *testing.T) {
 				must(t, node.Kill())
 			}
 		}
-	}()
+	})
 	for range 100 {
 		out, err := exec.Command("/bin/sh", "-c", "ls -l /proc/self/fd").CombinedOutput()
 		if err != nil || strings.Contains(string(out), "socket:") ||
@@ -185,7 +183,7 @@ func TestLackOfMemoryEndsNoComputing(t *testing.T) {
 		small <- true
 		until(t, "the goroutine pauses", func() bool {
 			found := string(stacks[:runtime.Stack(stacks, true)])
-			for _, stack := range strings.Split(found, "\n\n") {
+			for stack := range strings.SplitSeq(found, "\n\n") {
 				if strings.Contains(stack, "go.compute(") {
 					return strings.Contains(stack, "time.Sleep(")
 				}

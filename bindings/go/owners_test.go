@@ -75,7 +75,7 @@ func TestOwnersChangesReportDraining(t *testing.T) {
 		}
 	}
 	next()
-	must(t, nodes[1].Reconfigure(cg.Options{Weight: cg.Ptr(0)}))
+	must(t, nodes[1].Reconfigure(cg.Options{Weight: new(0)}))
 	for next(); len(ownerIDs(t, nodes[0], "key", cg.Replicas(2))) > 1; {
 		next()
 	}

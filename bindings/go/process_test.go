@@ -166,7 +166,7 @@ func TestReadme(t *testing.T) {
 	must(t, err)
 	const path = "github.com/cluster-gossip/cluster-gossip/bindings/go"
 	folder := t.TempDir()
-	module := fmt.Sprintf("module readme\n\ngo 1.24\n\nrequire %s v0.5.0\n\nreplace %s => %s\n",
+	module := fmt.Sprintf("module readme\n\ngo 1.27\n\nrequire %s v0.5.0\n\nreplace %s => %s\n",
 		path, path, binding)
 	must(t, os.WriteFile(filepath.Join(folder, "go.mod"), []byte(module), 0o600))
 	// The service is not run, because it listens on a fixed port.

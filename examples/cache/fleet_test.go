@@ -185,9 +185,7 @@ func (f *fleet) load(keys []string) (rounds []atomic.Int64, stop func()) {
 	var clients sync.WaitGroup
 	var over atomic.Bool
 	for at := range rounds {
-		clients.Add(1)
-		go func() {
-			defer clients.Done()
+		clients.Go(func() {
 			for round := 0; !over.Load() && !f.t.Failed(); round++ {
 				for turn, key := range keys {
 					members := f.running()
@@ -196,7 +194,7 @@ func (f *fleet) load(keys []string) (rounds []atomic.Int64, stop func()) {
 				}
 				rounds[at].Add(1)
 			}
-		}()
+		})
 	}
 	return rounds, func() { over.Store(true); clients.Wait() }
 }

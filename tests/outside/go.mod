@@ -1,6 +1,6 @@
 module outside
 
-go 1.24
+go 1.27
 
 require (
 	github.com/anishathalye/porcupine v1.3.1

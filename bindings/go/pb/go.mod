@@ -1,10 +1,10 @@
 module github.com/cluster-gossip/cluster-gossip/bindings/go/pb
 
-go 1.24
+go 1.27
 
 require (
 	github.com/cluster-gossip/cluster-gossip/bindings/go v0.5.0
-	google.golang.org/protobuf v1.36.11
+	google.golang.org/protobuf v1.36.12
 )
 
 replace github.com/cluster-gossip/cluster-gossip/bindings/go => ../

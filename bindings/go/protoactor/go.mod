@@ -1,12 +1,12 @@
 module github.com/cluster-gossip/cluster-gossip/bindings/go/protoactor
 
-go 1.24
+go 1.27
 
 require (
 	github.com/asynkron/protoactor-go v0.0.0-20240822202345-3c0e61ca19c9
 	github.com/cluster-gossip/cluster-gossip/bindings/go v0.5.0
 	github.com/cluster-gossip/cluster-gossip/bindings/go/pb v0.5.0
-	google.golang.org/protobuf v1.36.11
+	google.golang.org/protobuf v1.36.12
 )
 
 require (

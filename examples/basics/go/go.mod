@@ -1,6 +1,6 @@
 module basics
 
-go 1.24
+go 1.27
 
 require github.com/cluster-gossip/cluster-gossip/bindings/go v0.5.0
 

@@ -1,6 +1,6 @@
 module github.com/cluster-gossip/cluster-gossip/tests/embedding/programs/wasm
 
-go 1.24
+go 1.27
 
 replace github.com/cluster-gossip/cluster-gossip/bindings/go => ../../../../bindings/go
 

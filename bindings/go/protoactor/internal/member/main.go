@@ -139,13 +139,11 @@ func (m *member) visit(count string) any {
 	places := make([]string, number)
 	var requests sync.WaitGroup
 	for name := range places {
-		requests.Add(1)
-		go func() {
-			defer requests.Done()
+		requests.Go(func() {
 			response, _ := m.cluster.Request(strconv.Itoa(name), "user", wrapperspb.String("where"))
 			text, _ := response.(*wrapperspb.StringValue)
 			places[name] = text.GetValue()
-		}()
+		})
 	}
 	requests.Wait()
 	return places
