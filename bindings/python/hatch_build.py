@@ -113,7 +113,7 @@ class NativeLibraryHook(BuildHookInterface):  # type: ignore[type-arg]
         elif manifest.is_file():
             self._fail(
                 "Cluster Gossip is built with Rust, and cargo was not found in the PATH.\n"
-                "Install Rust 1.88 or later (https://rustup.rs), open a new shell and try again."
+                "Install Rust 1.100 or later (https://rustup.rs), open a new shell and try again."
             )
         else:
             self._fail(

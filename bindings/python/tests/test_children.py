@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import importlib.util
-import sys
 from pathlib import Path
 
 import pytest
@@ -110,14 +109,11 @@ def test_callbacks_run_in_a_sub_interpreter_as_of_mod_wsgi() -> None:
     assert run(code, IN_INTERPRETER) == "True\n"
 
 
-# Older versions have no isolated interpreters, and the gate counts a skipped test as failed.
-if sys.version_info >= (3, 14):
-
-    def test_callbacks_run_in_an_isolated_sub_interpreter() -> None:
-        code = """
-            from concurrent import interpreters
-            interpreter = interpreters.create()
-            interpreter.exec(sys.argv[1])
-            interpreter.close()
-            """
-        assert run(code, IN_INTERPRETER) == "True\n"
+def test_callbacks_run_in_an_isolated_sub_interpreter() -> None:
+    code = """
+        from concurrent import interpreters
+        interpreter = interpreters.create()
+        interpreter.exec(sys.argv[1])
+        interpreter.close()
+        """
+    assert run(code, IN_INTERPRETER) == "True\n"

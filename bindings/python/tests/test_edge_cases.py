@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Callable
+from collections.abc import Callable
 
 from cluster_gossip import GossipError, Merge, Node
 from conftest import PATIENCE, ROOT

@@ -94,9 +94,6 @@ def test_close_after_the_exit_has_begun_returns(how: str, other: str) -> None:
     assert run(textwrap.dedent(CLOSES_AT_EXIT[how]) + other) == ""
 
 
-@pytest.mark.skipif(
-    sys.version_info < (3, 11), reason="signal handlers may run between an iterator and its loop"
-)
 @pytest.mark.parametrize(
     "read",
     ["for change in feed: seen.append(change)", "while not feed.ended: seen.extend(feed.take())"],
@@ -141,7 +138,6 @@ def test_exceptions_of_signal_handlers_lose_no_change(read: str) -> None:
 
 
 def test_exception_at_any_instruction_loses_no_change() -> None:
-    """Before Python 3.11, a signal handler may run between any two instructions."""
     run(
         """
         node = Node(cluster="instructions", bind="127.0.0.1:0")
@@ -501,14 +497,10 @@ def test_feed_can_be_closed_after_its_loop(node: Node) -> None:
         task._log_destroy_pending = False  # type: ignore[attr-defined]
 
 
-# From Python 3.14 on, a loop of asyncio that goes on in a forked child hangs, also without a node.
-IN_LOOP = ["task.cancel(); await asyncio.sleep(0)", "sys.exit()"] * (sys.version_info < (3, 14))
-
-
-@pytest.mark.parametrize("end", ["task.get_coro().close()", *IN_LOOP])
-def test_forked_child_does_not_stop_the_feed_of_its_parent(end: str) -> None:
+def test_forked_child_does_not_stop_the_feed_of_its_parent() -> None:
+    # The child must not await: an asyncio loop hangs in a forked child, also without a node.
     out = run(
-        f"""
+        """
         import asyncio
         async def read(changes):
             async for change in changes:
@@ -519,7 +511,7 @@ def test_forked_child_does_not_stop_the_feed_of_its_parent(end: str) -> None:
                 await asyncio.sleep(0.01)
                 pid = os.fork()
                 if pid == 0:
-                    {end}
+                    task.get_coro().close()
                     os._exit(0)
                 os.waitpid(pid, 0)
                 node.set("key", "after")

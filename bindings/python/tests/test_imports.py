@@ -1,11 +1,10 @@
 """The modules of the package have no import cycles."""
 
 import ast
+import graphlib
 
 import pytest
 from conftest import PACKAGE
-
-graphlib = pytest.importorskip("graphlib", reason="requires Python 3.9")
 
 
 def imported_modules(source, modules):

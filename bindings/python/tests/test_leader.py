@@ -6,11 +6,11 @@ Most tests have no quorum and a long lease, so that a busy machine cannot end a 
 from __future__ import annotations
 
 import asyncio
-import sys
+from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from datetime import timedelta
-from typing import Any, Callable
+from typing import Any
 
 import cluster_gossip as cg
 import pytest
@@ -140,7 +140,7 @@ def test_block_that_ends_in_time_leaves_no_task(node: Node) -> None:
 
 
 # Older tasks do not count their cancellations.
-@pytest.mark.parametrize("is_lost", [False, True] if sys.version_info >= (3, 11) else [False])
+@pytest.mark.parametrize("is_lost", [False, True])
 def test_cancellation_by_the_host_stays_one(node: Node, *, is_lost: bool) -> None:
     async def work() -> None:
         async with leading(node):

@@ -6,9 +6,10 @@ import asyncio
 import copy
 import threading
 import time
+from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
-from typing import Any, Callable
+from typing import Any
 
 import cluster_gossip as cg
 import pytest

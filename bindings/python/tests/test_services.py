@@ -5,7 +5,7 @@ import gc
 import queue
 import threading
 import time
-from datetime import timedelta, timezone
+from datetime import UTC, timedelta
 
 import pytest
 from cluster_gossip import _services, errors
@@ -114,9 +114,7 @@ def test_each_kind_of_function_runs_and_survives_its_exceptions(node):
         node.schedule("thread", timedelta(seconds=1), lambda run: fail_first("thread", run))
         node.schedule("task", "1s", on_loop)
         node.schedule("lambda", "1s", lambda run: on_loop(run, "lambda"))
-        node.schedule(
-            "bare", "* * * * * *", lambda: fail_first("bare", None), timezone=timezone.utc
-        )
+        node.schedule("bare", "* * * * * *", lambda: fail_first("bare", None), timezone=UTC)
         end = time.monotonic() + PATIENCE
         while any(it.qsize() < 2 for it in runs.values()) and time.monotonic() < end:
             await asyncio.sleep(0.05)
@@ -126,7 +124,7 @@ def test_each_kind_of_function_runs_and_survives_its_exceptions(node):
     for name, is_on_loop in [("thread", False), ("task", True), ("lambda", True)]:
         (first, _), (second, was_on_loop) = runs[name].get_nowait(), runs[name].get_nowait()
         assert was_on_loop == is_on_loop
-        assert first.slot.tzinfo is timezone.utc and first.slot <= second.slot
+        assert first.slot.tzinfo is UTC and first.slot <= second.slot
         assert 0 < first.term < second.term
     assert runs["bare"].qsize() >= 2
 

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+from typing import assert_type
+
 import cluster_gossip as cg
 from cluster_gossip import Change, Merge, Node, NotReadyError
 from cluster_gossip.errors import ClosedError
-from typing_extensions import assert_type
 
 
 def read_values(node: Node, change: Change) -> None:

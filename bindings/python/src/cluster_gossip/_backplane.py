@@ -8,8 +8,9 @@ import logging
 import os
 import threading
 import time
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import closing, contextmanager, suppress
-from typing import Any, Callable, Iterator, Mapping
+from typing import Any
 from weakref import WeakSet, WeakValueDictionary
 
 from . import _constants, _green, errors

@@ -5,8 +5,8 @@ from __future__ import annotations
 import asyncio
 import time
 from collections import deque
+from collections.abc import Iterable
 from contextlib import suppress
-from typing import Iterable
 
 from ._channel_reader import Unsubscribe
 

@@ -6,9 +6,9 @@ import asyncio
 import itertools
 import threading
 from collections import deque
+from collections.abc import Callable
 from contextlib import suppress
 from ctypes import c_uint64
-from typing import Callable
 from weakref import WeakSet
 
 from . import _signals, errors

@@ -22,10 +22,11 @@ import random
 import secrets
 import threading
 import time
+from collections.abc import Iterable
 from contextlib import suppress
 from dataclasses import dataclass, field
 from functools import partial
-from typing import Any, Iterable, Protocol
+from typing import Any, Protocol
 
 import msgpack  # type: ignore
 

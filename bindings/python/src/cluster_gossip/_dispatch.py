@@ -17,7 +17,7 @@ from collections import deque
 from contextvars import copy_context
 from ctypes import c_uint64
 from types import CoroutineType
-from typing import Callable, Deque, Dict, Optional
+from typing import Callable, Deque, Dict, Optional, Self
 
 from . import _constants, _green, _signals, errors
 from ._constants import Kind
@@ -105,7 +105,7 @@ class Subscription(Unique):
             self._dispatcher.queue.library.gossip_unsubscribe(self._native_id)
         self._end(wait)
 
-    def __enter__(self) -> Subscription:  # noqa: PYI034 (Python 3.8 has no Self)
+    def __enter__(self) -> Self:
         return self
 
     def __exit__(self, *_: object) -> None:

@@ -136,9 +136,8 @@ class Changes(_Feed):
     def take_into(self, changes: List[Change], timeout: Optional[Seconds] = None) -> None:
         """Like :meth:`take`, but appends the changes to a list.
 
-        For programs that go on after Ctrl-C. Before Python 3.11, its exception can drop the result
-        of any function before the caller has stored it. Here each change is in the list or still in
-        this iterator, wherever the exception comes.
+        For programs that go on after Ctrl-C: each change is in the list or still in this iterator,
+        wherever the exception comes.
         """
         count = self._wait(timeout)
         try:

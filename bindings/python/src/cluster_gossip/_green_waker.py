@@ -78,11 +78,11 @@ class _Waker:
             self._library.gossip_events_free(events)
 
 
-@functools.lru_cache(maxsize=None)
+@functools.cache
 def _waker(green: Any, pid: int) -> _Waker | None:
     try:
         return _Waker(green)
-    except (errors.GossipError, OSError):
+    except errors.GossipError, OSError:
         return None
 
 

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any, Generator
+from collections.abc import Generator
+from typing import TYPE_CHECKING, Any
 
 from . import _constants, _withdrawal
 from ._node import Node
@@ -10,7 +11,7 @@ from ._settings import encode, takes_secrets
 from ._threads import running_loop
 
 if TYPE_CHECKING:
-    from typing_extensions import Unpack
+    from typing import Unpack
 
     from ._options import Settings
 

@@ -6,8 +6,9 @@ import asyncio
 import contextlib
 import threading
 import warnings
+from collections.abc import Callable
 from ctypes import c_size_t
-from typing import TYPE_CHECKING, Callable, Literal, Union
+from typing import TYPE_CHECKING, Literal, Self
 
 from . import _calls, _signals, errors
 from ._constants import CHECK_INTERVAL_MS, ERR_FAILED
@@ -19,10 +20,10 @@ from ._work import Work
 if TYPE_CHECKING:
     from ._open_node import OpenNode
 
-Quorum = Union[int, Literal["auto"]]
+Quorum = int | Literal["auto"]
 
-#: Seconds between the cancellations of work that outlives its term. Before Python 3.12,
-#: ``asyncio.wait_for`` can swallow a cancellation. A shorter interval would interrupt cleanup code.
+#: Seconds between the cancellations of work that outlives its term. The work can swallow a
+#: cancellation. A shorter interval would interrupt cleanup code.
 CANCEL_INTERVAL = 1.0
 
 
@@ -86,7 +87,7 @@ class Candidacy(Watch):
             _send_heartbeats(self.id)
         try:
             await self.wait_async(0, timeout)
-        except (errors.ClosedError, errors.LeftError):
+        except errors.ClosedError, errors.LeftError:
             # The wait could not subscribe, but a job still has a result.
             self.look(0, 0)
         return self._start_work(is_async=True)
@@ -163,7 +164,7 @@ class Lead(Unique):
         """Restarts the ``watchdog`` of :meth:`Node.run_as_leader`. Does nothing after the term."""
         self._watch.library.gossip_term_progress(self._watch.id, self.term)
 
-    def __enter__(self) -> Lead:  # noqa: PYI034 (Python 3.8 has no Self)
+    def __enter__(self) -> Self:
         try:
             self.term = self._watch.next_term(self._timeout)
         except BaseException:
@@ -174,7 +175,7 @@ class Lead(Unique):
     def __exit__(self, *_: object) -> None:
         self._watch.close()
 
-    async def __aenter__(self) -> Lead:  # noqa: PYI034 (Python 3.8 has no Self)
+    async def __aenter__(self) -> Self:
         try:
             self.term = await self._watch.next_term_async(self._timeout)
             self._guard = Guard(self)
@@ -204,8 +205,7 @@ class Guard:
         task = asyncio.current_task()
         assert task is not None, "coroutines of asyncio run in tasks"
         self._lead, self._task, self._loop = lead, task, task.get_loop()
-        # Before Python 3.11 a task does not count its cancellations.
-        self._earlier_cancels: int = getattr(task, "cancelling", int)()
+        self._earlier_cancels = task.cancelling()
         self._cancels = 0
         self._is_closed = False
         threading.Thread(target=self._watch, name="cluster-gossip-term", daemon=True).start()
@@ -243,5 +243,5 @@ class Guard:
         """Returns True if the task was cancelled by this guard, and by nobody else."""
         self._is_closed = True
         self._timer.cancel()
-        pending = [getattr(self._task, "uncancel", int)() for _ in range(self._cancels)]
+        pending = [self._task.uncancel() for _ in range(self._cancels)]
         return bool(pending) and pending[-1] <= self._earlier_cancels

@@ -7,7 +7,8 @@ import contextlib
 import inspect
 import logging
 import types
-from typing import Any, Awaitable, Callable, Coroutine, Generator
+from collections.abc import Awaitable, Callable, Coroutine, Generator
+from typing import Any
 
 from . import _calls, errors
 from ._leader import CANCEL_INTERVAL, Candidacy, Guard, Lead
@@ -76,7 +77,7 @@ class LeaderJob(Unique):
         return contextlib.closing(self._watch)
 
     @contextlib.contextmanager
-    def _reporting(self, lead: Lead) -> Generator[None, None, None]:
+    def _reporting(self, lead: Lead) -> Generator[None]:
         try:
             yield
         except Exception as error:
@@ -102,7 +103,7 @@ class LeaderJob(Unique):
             await asyncio.wait([task])
         except asyncio.CancelledError:
             # asyncio.run cancels all tasks, and a second cancellation would interrupt the cleanup.
-            if not getattr(task, "cancelling", int)():
+            if not task.cancelling():
                 task.cancel()
             while not task.done():
                 with contextlib.suppress(asyncio.CancelledError):
@@ -149,7 +150,7 @@ async def run_term(work: AsyncWork, lead: Lead) -> bool:
 
 
 @types.coroutine
-def _checked(work: Coroutine[Any, None, None], guard: Guard) -> Generator[Any, None, None]:
+def _checked(work: Coroutine[Any, None, None], guard: Guard) -> Generator[Any]:
     """Awaits ``work``, and checks the lease each time before resuming it.
 
     After a blocked event loop or a paused process, the work's next step is already queued ahead of

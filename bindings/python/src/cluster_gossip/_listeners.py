@@ -6,8 +6,9 @@ when a loop has finished. Other iterators do not pay for this.
 
 from __future__ import annotations
 
+from collections.abc import AsyncIterator, Awaitable, Iterator
 from contextlib import suppress
-from typing import TYPE_CHECKING, AsyncIterator, Awaitable, Iterator
+from typing import TYPE_CHECKING
 
 from ._constants import Kind
 from ._feeds import AsyncChanges, Changes

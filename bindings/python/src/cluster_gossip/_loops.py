@@ -9,8 +9,8 @@ from __future__ import annotations
 import asyncio
 import threading
 import weakref
+from collections.abc import Callable, Iterator
 from contextvars import ContextVar
-from typing import Callable, Iterator
 
 from . import _green
 from ._constants import READER_CALLBACKS, READER_SERVING, READER_TRACKED

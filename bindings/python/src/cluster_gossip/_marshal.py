@@ -5,15 +5,15 @@ from __future__ import annotations
 import ctypes
 import operator
 import os
-from typing import Any, List, Tuple, Union
+from typing import Any, Union
 
 from . import _constants, _loader, _packed, errors
 from ._records import Topology
 
-Id = Union[int, ctypes.c_uint64]
+Id = int | ctypes.c_uint64
 Path = Union[str, "os.PathLike[str]"]
 #: The strings and the number of a table row.
-Row = Tuple[List[str], int]
+Row = tuple[list[str], int]
 
 
 def error(status: int) -> errors.GossipError:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Dict, NamedTuple, Optional
+from typing import NamedTuple
 
 from ._constants import MemberStatus
 
@@ -20,8 +20,8 @@ class Member(NamedTuple):
     #: Seconds for which this node had seen the member with its status.
     status_age: float
     #: Smoothed round-trip time in seconds; None if none was measured.
-    rtt: Optional[float]  # noqa: UP045 (get_type_hints evaluates this on Python 3.8)
-    tags: Dict[str, str]  # noqa: UP006
+    rtt: float | None
+    tags: dict[str, str]
     #: Name for people, for example ``"db1/4242"`` (setting ``name``). Not unique, and may be empty.
     name: str
 

@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import asyncio
+from collections.abc import Awaitable, Callable, Iterator
 from contextlib import closing, contextmanager, suppress
-from typing import Awaitable, Callable, Iterator, NamedTuple, TypeVar
+from typing import NamedTuple, TypeVar
 
 from . import _calls, _constants, _encoding, _green, errors
 from ._constants import SEND_ANY, SEND_NO_SELF, SUB_NO_SELF, SUB_REPLIES, ReplyStatus

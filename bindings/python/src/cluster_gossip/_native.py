@@ -2,8 +2,8 @@
 
 A signal handler may raise an exception, as that of Ctrl-C does. Python runs it after a call or at a
 loop, so also right after a native call, before its result is used. Therefore a result that must be
-freed is written to a place that outlives the exception. Before Python 3.11 the handler may run
-between any two instructions, but never inside a function that is written in C.
+freed is written to a place that outlives the exception. The handler never runs inside a function
+that is written in C.
 """
 
 from __future__ import annotations

@@ -6,8 +6,9 @@ unable to read, as when ``close`` blocks its event loop, so ``leave`` reads the 
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from contextlib import suppress
-from typing import TYPE_CHECKING, Any, Callable, Generic, TypeVar
+from typing import TYPE_CHECKING, Any
 
 from . import _constants, errors
 from ._records import Entry
@@ -16,13 +17,12 @@ from ._watch import Watch
 if TYPE_CHECKING:
     from ._open_node import OpenNode
 
-T = TypeVar("T")
 
 #: By the ID of their watch.
 _open: dict[int, Request[Any]] = {}
 
 
-class Request(Watch, Generic[T]):
+class Request[T](Watch):
     """A request, and the function that reads its result. It must be closed."""
 
     def __init__(

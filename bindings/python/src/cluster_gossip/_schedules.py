@@ -6,8 +6,9 @@ import asyncio
 import contextlib
 import functools
 import inspect
-from datetime import datetime, timedelta, timezone, tzinfo
-from typing import Any, Callable
+from collections.abc import Callable
+from datetime import UTC, datetime, timedelta, tzinfo
+from typing import Any
 
 from . import _calls, errors
 from ._leader import Candidacy, Lead
@@ -17,7 +18,7 @@ from ._open_node import OpenNode
 from ._threads import running_loop, start_task, start_thread
 from ._times import Seconds, milliseconds
 
-_EPOCH = datetime.fromtimestamp(0, timezone.utc)
+_EPOCH = datetime.fromtimestamp(0, UTC)
 
 
 class Run(Lead):

@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import inspect
-from typing import Callable
+from collections.abc import Callable
 
 from . import _calls, _constants, errors
 from ._native import Unique
@@ -85,7 +85,7 @@ async def _with_timeout(result: object) -> object:
     outcome.add_done_callback(lambda future: future.cancelled() or future.exception())
     try:
         await asyncio.wait_for(outcome, _TIMEOUT)
-    except asyncio.TimeoutError:
+    except TimeoutError:
         raise TimeoutError(f"the check did not return within {_TIMEOUT:g} s") from None
     if task.cancelled():
         raise RuntimeError("the check was cancelled")

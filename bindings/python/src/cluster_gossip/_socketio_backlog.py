@@ -10,9 +10,9 @@ from __future__ import annotations
 
 import asyncio
 import secrets
+from collections.abc import Iterator
 from concurrent import futures
 from contextlib import contextmanager
-from typing import Iterator
 
 from . import errors
 from ._node import Node

@@ -33,7 +33,7 @@ M = TypeVar("M", bound=Message)
 UNUSABLE = object()
 
 
-def unpack(entry: Entry | Change, wanted: type[M]) -> M:
+def unpack[M: Message](entry: Entry | Change, wanted: type[M]) -> M:
     """Decodes the value of an entry.
 
     Raises :class:`WrongTypeError`, which names both types, if the entry holds another one. Plain
@@ -58,7 +58,7 @@ def unpack(entry: Entry | Change, wanted: type[M]) -> M:
     return message
 
 
-def try_unpack(entry: Entry | Change, wanted: type[M]) -> M | None:
+def try_unpack[M: Message](entry: Entry | Change, wanted: type[M]) -> M | None:
     """Returns None for a value of another type, and for malformed bytes."""
     # Each protobuf library has its own exception for malformed bytes.
     with suppress(Exception):

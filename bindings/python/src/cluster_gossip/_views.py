@@ -3,17 +3,12 @@
 from __future__ import annotations
 
 from abc import abstractmethod
+from collections.abc import ItemsView, Iterator, KeysView, Mapping, ValuesView
 from contextlib import suppress
 from types import TracebackType
 from typing import (
-    ItemsView,
-    Iterator,
-    KeysView,
-    Mapping,
     Protocol,
-    Tuple,
     TypeVar,
-    ValuesView,
     overload,
 )
 
@@ -104,7 +99,7 @@ class View(Unique, Mapping[K, Entry]):
     def __getitem__(self, name: K) -> Entry:
         try:
             found = self._find(name)
-        except (ValueError, errors.InvalidArgumentError, errors.InvalidKeyError):
+        except ValueError, errors.InvalidArgumentError, errors.InvalidKeyError:
             # No entry can have this id or key.
             found = None
         if found is None:
@@ -162,7 +157,7 @@ class KeyView(View[str]):
         return self._node.get(self._key)
 
 
-class PrefixView(View[Tuple[str, str]]):
+class PrefixView(View[tuple[str, str]]):
     """The entries whose keys begin with a prefix, by member id and key."""
 
     def _subscribe(self, callback: Callback) -> Subscription:

@@ -12,8 +12,9 @@ import os
 import signal
 import weakref
 from collections import deque
+from collections.abc import Callable
 from types import FrameType
-from typing import TYPE_CHECKING, Callable
+from typing import TYPE_CHECKING
 
 from . import _signals, _termination
 from ._open_node import OpenNode

@@ -10,8 +10,8 @@ No function here opens a node.
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from contextlib import contextmanager
-from typing import Iterator
 
 from . import errors
 from ._backplane import TIMEOUT, logger, open_nodes, retire_nodes

@@ -16,7 +16,9 @@ import asyncio
 import os
 import secrets
 import sys
-from typing import TYPE_CHECKING, Any, Awaitable, Callable, Mapping, Pattern
+from collections.abc import Awaitable, Callable, Mapping
+from re import Pattern
+from typing import TYPE_CHECKING, Any
 
 import msgpack  # type: ignore
 from channels.exceptions import ChannelFull, MessageTooLarge  # type: ignore
@@ -36,7 +38,7 @@ from ._node import Node
 from ._settings import takes_secrets
 
 if TYPE_CHECKING:
-    from typing_extensions import Unpack
+    from typing import Unpack
 
     from ._options import Settings
 

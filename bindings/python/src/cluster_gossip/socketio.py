@@ -12,8 +12,9 @@ import asyncio
 import inspect
 import json as standard_json
 import logging
+from collections.abc import AsyncIterator, Callable, Iterator
 from contextlib import suppress
-from typing import TYPE_CHECKING, Any, AsyncIterator, Callable, Iterator
+from typing import TYPE_CHECKING, Any
 
 from socketio import PubSubManager  # type: ignore
 from socketio.async_pubsub_manager import AsyncPubSubManager  # type: ignore
@@ -35,7 +36,7 @@ from ._settings import takes_secrets
 from ._socketio_backlog import Backlog
 
 if TYPE_CHECKING:
-    from typing_extensions import Unpack
+    from typing import Unpack
 
     from ._options import Settings
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import time
 import uuid
 from collections.abc import Callable, Iterable, Iterator
-from typing import Any, TypeVar
+from typing import Any, Self, TypeVar
 
 from ._constants import MemberStatus, NodeState
 from ._node import Node
@@ -63,7 +63,7 @@ class Cluster:
     def __getitem__(self, index: int) -> Node:
         return list(self._sides)[index]
 
-    def __enter__(self) -> Cluster:  # noqa: PYI034 (Python 3.8 has no Self)
+    def __enter__(self) -> Self:
         return self
 
     def __exit__(self, *_: object) -> None:
