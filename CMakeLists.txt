@@ -6,7 +6,7 @@
 # The targets are those of the installed library: cluster_gossip::cluster_gossip (shared) and
 # cluster_gossip::static. On its own, this project installs them with their headers. In another
 # project it installs only the shared library, which that project's programs need to run.
-cmake_minimum_required(VERSION 3.18)
+cmake_minimum_required(VERSION 4.4)
 
 file(STRINGS "${CMAKE_CURRENT_LIST_DIR}/Cargo.toml" _cluster_gossip_version
   REGEX "^version = " LIMIT_COUNT 1)

@@ -161,7 +161,7 @@ endif
 
 bench-costs: library ## Measures calls beside unrelated state of two sizes (LIBRARY=FOLDER: with the library there).
 	@mkdir -p build/bench
-	$(CC) -std=c11 -D_GNU_SOURCE -O2 -Iinclude benches/costs.c -o build/bench/costs -Ltarget/release -lcluster_gossip
+	$(CC) -std=c23 -D_GNU_SOURCE -O2 -Iinclude benches/costs.c -o build/bench/costs -Ltarget/release -lcluster_gossip
 	LD_LIBRARY_PATH=$(or $(LIBRARY),target/release) build/bench/costs
 
 bench-discovery: library ## Measures how soon 20 processes meet without a running seed, beside Serf.
@@ -184,7 +184,7 @@ ROUNDS ?= 20
 soak: ## Programs of all languages exit, fail and fork in ROUNDS=20 rounds: 200 exits per language, six at a time.
 	@tools/setup.sh build pytest go dotnet node
 	@$(MAKE) --no-print-directory library
-	$(CC) -std=c11 -D_GNU_SOURCE -O1 -Iinclude tests/c/race.c -o build/race -Ltarget/release \
+	$(CC) -std=c23 -D_GNU_SOURCE -O1 -Iinclude tests/c/race.c -o build/race -Ltarget/release \
 		-lcluster_gossip -lpthread -Wl,-rpath,$(CURDIR)/target/release
 	ROUNDS=$(ROUNDS) build/race
 	ROUNDS=$(ROUNDS) build/venv/bin/python -m pytest -q -p no:cacheprovider \

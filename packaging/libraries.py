@@ -44,7 +44,7 @@ def build(platform: Platform) -> None:
         target += f".{GLIBC}"
     built = WORK / "target"
     run(
-        *("tools/cross/cargo.sh", target, command, "--release", "--locked"),
+        *("cargo", command, "--target", target, "--release", "--locked"),
         *("--package", "cluster-gossip-capi", "--package", "cluster-gossip-cli"),
         *("--target-dir", built),
         CARGO_ENCODED_RUSTFLAGS="\x1f".join(flags),

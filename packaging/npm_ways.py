@@ -17,7 +17,7 @@ TARBALL = f"{DIST}/cluster-gossip-{VERSION}.tgz"
 PAGES = [ROOT / "docs/install.md", ROOT / "docs/reference/installation.md"]
 CURRENT_TOOLS = [
     ROOT / "tools/setup/package-managers/node_modules/.bin",
-    ROOT / "build/node-current/bin",
+    ROOT / "build/node/bin",
 ]
 # With --offline, npx cannot hide a missing CLI by downloading a package of that name.
 CLI_RUNNERS = {"npm": "npx --offline", "pnpm": "pnpm exec", "yarn": "yarn"}
@@ -36,7 +36,7 @@ def install_without_scripts(folder: Path, *packages: str) -> None:
 
 @way("*.tgz", "node")
 def npm(folder: Path) -> Command:
-    """Uses the machine's Node.js and npm, which are often older than the current versions."""
+    """Uses the npm that comes with Node.js, which is often older than the current version."""
     install_without_scripts(folder, TARBALL)
     LOOKS["npm"] = [str(WITH_NODE), str(folder / "node_modules/.bin/cluster-gossip")]
     return [str(WITH_NODE), "node", str(folder / "member.mjs")]
@@ -77,32 +77,32 @@ def install_as_documented(name: str, folder: Path, url: str = "") -> Command:
     return in_project(folder, f'exec {node} member.mjs "$@"')
 
 
-@way("*.tgz", "node-current")
+@way("*.tgz", "package-managers")
 def npm_tarball(folder: Path) -> Command:
     return install_as_documented("npm-tarball", folder)
 
 
-@way("*.tgz", "node-current")
+@way("*.tgz", "package-managers")
 def pnpm_tarball(folder: Path) -> Command:
     return install_as_documented("pnpm-tarball", folder)
 
 
-@way("*.tgz", "node-current")
+@way("*.tgz", "package-managers")
 def yarn_tarball(folder: Path) -> Command:
     return install_as_documented("yarn-tarball", folder)
 
 
-@way(needs="node-current")
+@way(needs="package-managers")
 def npm_git(folder: Path) -> Command:
     return install_as_documented("npm-git", folder, git_url(folder))
 
 
-@way(needs="node-current")
+@way(needs="package-managers")
 def pnpm_git(folder: Path) -> Command:
     return install_as_documented("pnpm-git", folder, git_url(folder))
 
 
-@way(needs="node-current")
+@way(needs="package-managers")
 def yarn_git(folder: Path) -> Command:
     # Yarn rejects a URL without a host, and git ignores the host of a file URL.
     url = git_url(folder).replace("file://", "file://127.0.0.1")

@@ -152,9 +152,9 @@ def must_fail_with(advice: str, command: Command, folder: Path, variables: dict[
 def cmake_fetch(folder: Path) -> Command:
     """The installed program runs without the build tree, and after its prefix has moved."""
     (folder / "CMakeLists.txt").write_text(f"""
-        cmake_minimum_required(VERSION 3.18)
+        cmake_minimum_required(VERSION 4.4)
         project(member CXX)
-        set(CMAKE_CXX_STANDARD 17)
+        set(CMAKE_CXX_STANDARD 23)
         include(FetchContent)
         FetchContent_Declare(cluster_gossip GIT_REPOSITORY "{git_url(folder)}" GIT_TAG HEAD)
         FetchContent_MakeAvailable(cluster_gossip)

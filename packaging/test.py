@@ -97,9 +97,9 @@ def cpp_source(folder: Path) -> Command:
 def cmake(folder: Path, find: str, target: str, **settings: Path) -> Command:
     """Builds the C++ program with a target of the package."""
     (folder / "CMakeLists.txt").write_text(f"""
-        cmake_minimum_required(VERSION 3.18)
+        cmake_minimum_required(VERSION 4.4)
         project(member CXX)
-        set(CMAKE_CXX_STANDARD 17)
+        set(CMAKE_CXX_STANDARD 23)
         {find}
         add_executable(member "{PROGRAMS}/member.cpp")
         target_link_libraries(member PRIVATE cluster_gossip::{target})
@@ -220,7 +220,7 @@ def interface_aarch64(folder: Path) -> None:
 
 
 def run_c_tests(root: Path, compiler: str, emulator: Command) -> None:
-    flags = ["-std=c11", "-D_GNU_SOURCE", f"-I{root}/include", f"-L{root}/lib"]
+    flags = ["-std=c23", "-D_GNU_SOURCE", f"-I{root}/include", f"-L{root}/lib"]
     flags += [f"-Wl,-rpath,{root}/lib", "-lcluster_gossip", "-lpthread", "-lm"]
     # QEMU has threads of its own, and may fail in a forked child.
     for name in C_TESTS if emulator else [*C_TESTS, "guest", "fork"]:

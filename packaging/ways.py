@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from pathlib import Path
-from typing import Callable, NamedTuple, Optional
+from typing import NamedTuple
 
 from platforms import ROOT
 
@@ -17,7 +18,7 @@ QUICK_BUILD = {
 
 Command = list[str]
 # Gets an empty folder and installs. Returns the command that runs a member, if it builds one.
-Install = Callable[[Path], Optional[Command]]
+Install = Callable[[Path], Command | None]
 
 
 class Way(NamedTuple):

@@ -16,7 +16,7 @@ body:
     id: version
     attributes:
       label: Version, language and platform
-      placeholder: 0.5.0, Python 3.12, Debian 12 on x86-64
+      placeholder: 0.5.0, Python 3.15, Debian 12 on x86-64
     validations:
       required: true
   - type: textarea

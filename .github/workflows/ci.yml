@@ -21,6 +21,7 @@ jobs:
     timeout-minutes: 20
     steps:
       - uses: actions/checkout@v5
+      - uses: ./.github/actions/languages
       - run: make lint
 
   test:
@@ -35,6 +36,7 @@ jobs:
       # With the history, from which the compatibility tests read the current release.
       - uses: actions/checkout@v5
         with: {fetch-depth: 0}
+      - uses: ./.github/actions/languages
       - run: git config --global --add safe.directory "$PWD"
       - run: rustup component add clippy rustfmt
       - run: make test
@@ -52,6 +54,7 @@ jobs:
       options: --privileged --init
     steps:
       - uses: actions/checkout@v5
+      - uses: ./.github/actions/languages
       - run: git config --global --add safe.directory "$PWD"
       - run: rustup component add clippy rustfmt
       - run: make test-dotnet
@@ -102,10 +105,10 @@ jobs:
   msrv:
     runs-on: ubuntu-24.04
     timeout-minutes: 20
-    env: {RUSTUP_TOOLCHAIN: "1.88"}
+    env: {RUSTUP_TOOLCHAIN: "1.100"}
     steps:
       - uses: actions/checkout@v5
-      - run: rustup toolchain install 1.88 --profile minimal
+      - run: rustup toolchain install 1.100 --profile minimal
       - run: make check
 
   cross-check:
@@ -121,6 +124,7 @@ jobs:
         x86_64-pc-windows-gnu
     steps:
       - uses: actions/checkout@v5
+      - uses: ./.github/actions/languages
       - run: make check TARGETS="$TARGETS"
 
   deny:
@@ -128,6 +132,7 @@ jobs:
     timeout-minutes: 10
     steps:
       - uses: actions/checkout@v5
+      - uses: ./.github/actions/languages
       - run: make deny ADVISORIES=required
 
   fuzz:
@@ -135,6 +140,7 @@ jobs:
     timeout-minutes: 30
     steps:
       - uses: actions/checkout@v5
+      - uses: ./.github/actions/languages
       # What earlier runs have found goes on from there.
       - uses: actions/cache@v5
         with:

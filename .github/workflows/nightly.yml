@@ -23,6 +23,7 @@ jobs:
       # With the history, from which the tests build the released library.
       - uses: actions/checkout@v5
         with: {fetch-depth: 0}
+      - uses: ./.github/actions/languages
       - run: git config --global --add safe.directory "$PWD"
       - run: rustup component add clippy rustfmt
       - run: make test-all
@@ -36,6 +37,7 @@ jobs:
     timeout-minutes: 300
     steps:
       - uses: actions/checkout@v5
+      - uses: ./.github/actions/languages
       # The salt selects new seeds even if no source has changed since the last night.
       - run: make sim-search MINUTES=480 SALT=${{ github.run_id }}
 
@@ -44,6 +46,7 @@ jobs:
     timeout-minutes: 360
     steps:
       - uses: actions/checkout@v5
+      - uses: ./.github/actions/languages
       - run: make mutants
 
   deny:
@@ -51,4 +54,5 @@ jobs:
     timeout-minutes: 10
     steps:
       - uses: actions/checkout@v5
+      - uses: ./.github/actions/languages
       - run: make deny ADVISORIES=required

@@ -18,6 +18,7 @@ jobs:
     steps:
       - uses: actions/checkout@v5
         with: {fetch-depth: 0}
+      - uses: ./.github/actions/languages
       - run: git config --global --add safe.directory "$PWD"
       - name: Check that the tag matches the version
         if: github.ref_type == 'tag'
@@ -40,7 +41,7 @@ jobs:
       - uses: actions/download-artifact@v7
         with: {name: dist, path: dist}
       - uses: actions/setup-python@v6
-        with: {python-version: "3.12"}
+        with: {python-version: "3.15"}
       - run: python -m pip install --no-index --only-binary cluster-gossip -f dist cluster-gossip
       - run: cluster-gossip --version
       - name: Form a cluster

@@ -242,7 +242,7 @@ def main() -> None:
     if (BUILD / "serf").exists():
         libraries.append(Serf())
     else:
-        print("Serf is left out: it could not be built. It needs Go 1.26 or later.")
+        print("Serf is left out: it could not be built.")
     figures: dict[str, object] = {}
     if options.only != "idle":
         figures["starts"] = measure_starts(libraries, options.runs)

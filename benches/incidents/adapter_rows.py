@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import Dict, NamedTuple
+from typing import NamedTuple
 
 from backplanes import recipe_incidents as incidents
 from backplanes import slow_link
 from backplanes.recipes import Site
 
-Figures = Dict[str, str]
+Figures = dict[str, str]
 
 # Seconds of traffic before the link slows down, and on the slow link.
 BASELINE = 25

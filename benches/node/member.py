@@ -6,7 +6,7 @@ import sys
 import threading
 import time
 import timeit
-from typing import Callable
+from collections.abc import Callable
 
 from cluster_gossip import Change, Kind, Node
 

@@ -74,7 +74,7 @@ def parse(text: str) -> Cell:
         for name, value in (word.split("=") for word in words[4:]):
             number = float(value) if name in ("rtt", "loss", "mbit") else int(value)
             cell = cell._replace(**{name: number})  # type: ignore[arg-type]
-    except (ValueError, TypeError):
+    except ValueError, TypeError:
         raise ValueError(
             f"expected one of {', '.join(GRID)}, or a load such as 10,3,1000,3000,rtt=2; "
             f"got {text!r} (see --help)"

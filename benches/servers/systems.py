@@ -28,7 +28,7 @@ PROGRAMS: dict[str, list[str | Path]] = {
 BUILDS: dict[str, list[str | Path]] = {
     "Go": [ROOT / "bindings/go/repo-go", "build", "-C", HERE / "go", "-o", *PROGRAMS["Go"], "."],
     "C": [
-        *(os.environ.get("CC", "cc"), "-std=c11", "-D_GNU_SOURCE", "-O2", "-pthread"),
+        *(os.environ.get("CC", "cc"), "-std=c23", "-D_GNU_SOURCE", "-O2", "-pthread"),
         *(f"-I{ROOT / 'include'}", HERE / "member.c", "-o", *PROGRAMS["C"]),
         *(f"-L{ROOT / 'target/release'}", "-lcluster_gossip"),
     ],

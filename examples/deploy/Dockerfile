@@ -1,13 +1,15 @@
 # In the root of the repository: docker build --file examples/deploy/Dockerfile --tag shop .
-FROM rust:1-bookworm AS build
-RUN apt-get update && apt-get install --yes --no-install-recommends python3-pip
+FROM python:3.15-trixie AS build
+ENV RUSTUP_HOME=/usr/local/rustup CARGO_HOME=/usr/local/cargo PATH=/usr/local/cargo/bin:$PATH
+COPY --from=rust:1-trixie /usr/local/rustup /usr/local/rustup
+COPY --from=rust:1-trixie /usr/local/cargo /usr/local/cargo
 COPY . /source
 # The wheel contains the native library.
 RUN python3 -m pip wheel --no-deps --wheel-dir /wheels /source/bindings/python
 # The CLI, for kubernetes/agent.yaml.
 RUN cargo install --locked --path /source/cli --root /cli
 
-FROM python:3.13-slim-bookworm
+FROM python:3.15-slim-trixie
 COPY --from=build /wheels /wheels
 RUN python3 -m pip install --no-index /wheels/*.whl
 COPY --from=build /cli/bin/cluster-gossip /usr/local/bin/

@@ -6,15 +6,12 @@ from __future__ import annotations
 
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
-from typing import Generic, TypeVar
 
 from cachetools import TTLCache
 from cluster_gossip import Kind, Node
 
-T = TypeVar("T")
 
-
-class Cache(Generic[T]):
+class Cache[T]:
     """Caches the results of `load`. Use it from one event loop, and run `listen` in a task."""
 
     def __init__(

@@ -7,15 +7,12 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from functools import partial
 from pathlib import Path
-from typing import TypeVar
 
 import pytest
 import recipe_incidents as incidents
 from recipes import RECIPES, Site
 from support.waiting import until
 from users import CallError
-
-T = TypeVar("T")
 
 
 @contextmanager
@@ -30,7 +27,7 @@ def logged_site(name: str, folder: Path, hosts: int = 3) -> Iterator[Site]:
             print(f"--- {name}, {log.stem}\n{log.read_text()}")
 
 
-def on_each_recipe(incident: Callable[[Site], T], folder: Path) -> dict[str, T]:
+def on_each_recipe[T](incident: Callable[[Site], T], folder: Path) -> dict[str, T]:
     """Runs all adapters at the same time, because an outage consists mostly of waiting."""
 
     def run(name: str) -> T:

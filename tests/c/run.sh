@@ -73,8 +73,8 @@ case $mode in
         ;;
 esac
 includes="-I$root/include -I$root/bindings/cpp"
-c11="$CC -std=c11 -D_GNU_SOURCE $warnings $debug $includes"
-cxx17="$CXX -std=c++17 -D_GNU_SOURCE $warnings $debug $includes"
+c23="$CC -std=c23 -D_GNU_SOURCE $warnings $debug $includes"
+cxx23="$CXX -std=c++23 -D_GNU_SOURCE $warnings $debug $includes"
 plain_cxx="-fno-exceptions -fno-rtti"
 link="-L$out/lib -lcluster_gossip -lpthread -lm"
 
@@ -156,66 +156,67 @@ finds() { # FAULT
     [ $? -eq 99 ]
 }
 case $mode in
-    asan) build_and_run tools "$c11" "$here/tools.c" "$link" ;;
+    asan) build_and_run tools "$c23" "$here/tools.c" "$link" ;;
     valgrind)
-        build build-tools $c11 -o "$out/tools" "$here/tools.c" $link
+        build build-tools $c23 -o "$out/tools" "$here/tools.c" $link
         runs one valgrind-finds-a-leak finds --leak
         runs one valgrind-finds-an-invalid-read finds --invalid-read
         ;;
 esac
 
 # ---- C ----
-build_and_run header_alone_c11 "$c11 -Wstrict-prototypes -Wconversion" \
+# The headers also compile inside programs that are written in C11 or C++17.
+build_and_run header_alone_c11 "$c23 -std=c11 -Wstrict-prototypes -Wconversion" \
     "$here/header_alone.c" "$link"
-build_and_run header_alone_cxx17 "$cxx17 -Wconversion $plain_cxx -x c++" \
+build_and_run header_alone_cxx17 "$cxx23 -std=c++17 -Wconversion $plain_cxx -x c++" \
     "$here/header_alone.c" "$link"
 for test in macros contract state events cluster agreement owners leader shared callbacks guest \
     messages race; do
-    build_and_run $test "$c11" "$here/$test.c" "$link"
+    build_and_run $test "$c23" "$here/$test.c" "$link"
 done
-build_and_run edge_cases_c "$c11" "$here/edge_cases.c" "$link" "$root/tests/edge-cases.txt"
+build_and_run edge_cases_c "$c23" "$here/edge_cases.c" "$link" "$root/tests/edge-cases.txt"
 # A forked child cannot free what only the stacks of the parent's threads referred to. So valgrind
 # finds leaks in each child that opens a node; invalid accesses still fail.
 with_leaks=$runner
 [ "$mode" = valgrind ] && runner="$runner --leak-check=no"
-build_and_run fork "$c11" "$here/fork.c" "$link"
+build_and_run fork "$c23" "$here/fork.c" "$link"
 runner=$with_leaks
 build build-other-abi $CC -shared -fPIC -o "$out/libother_abi.so" "$here/other_abi.c"
 export GOSSIP_TEST_OTHER_ABI="$out/libother_abi.so"
-build_and_run dlopen_c "$c11" "$here/dlopen.c" "-ldl -lpthread" "$library"
+build_and_run dlopen_c "$c23" "$here/dlopen.c" "-ldl -lpthread" "$library"
 
 # ---- C++ ----
 strict="-Wconversion -Wshadow -Wold-style-cast -fsyntax-only"
 refuses() { # VALUE
-    ! $cxx17 $strict "-DVALUE=$1" "$here/strict.cpp" 2>/dev/null
+    ! $cxx23 $strict "-DVALUE=$1" "$here/strict.cpp" 2>/dev/null
 }
 warns_if_discarded() { # CALL
-    $cxx17 $strict "-DDISCARDED=$1" "$here/strict.cpp" 2>&1 | grep nodiscard
+    $cxx23 $strict "-DDISCARDED=$1" "$here/strict.cpp" 2>&1 | grep nodiscard
 }
 if [ "$mode" = plain ]; then
-    build strict-cxx17 $cxx17 $strict "$here/strict.cpp"
+    build strict-cxx17 $cxx23 -std=c++17 $strict "$here/strict.cpp"
 fi
 if [ "$mode" = plain ] && [ -n "${TEST_ALL:-}" ]; then
-    build strict-cxx20 $cxx17 -std=c++20 $strict "$here/strict.cpp"
-    build strict-dlopen $cxx17 $strict -DCLUSTER_GOSSIP_DLOPEN "$here/strict.cpp"
+    build strict-cxx23 $cxx23 $strict "$here/strict.cpp"
+    build strict-dlopen $cxx23 $strict -DCLUSTER_GOSSIP_DLOPEN "$here/strict.cpp"
     runs one refuses-null refuses nullptr
     runs one refuses-a-character refuses "'c'"
     runs one warns-of-a-discarded-view warns_if_discarded 'view("k")'
     runs one warns-of-a-discarded-term warns_if_discarded 'leading("n", {}, cg::forever)'
     runs one warns-of-a-discarded-registration warns_if_discarded 'register_service("n", "e")'
     runs one warns-of-a-discarded-schedule warns_if_discarded 'schedule("n", "1s", [](auto &) {})'
-    build build-tsan $cxx17 -fsanitize=thread -o "$out/tsan" "$here/thread_sanitizer.cpp" $link &&
+    build build-tsan $cxx23 -fsanitize=thread -o "$out/tsan" "$here/thread_sanitizer.cpp" $link &&
         runs one tsan env TSAN_OPTIONS=ignore_noninstrumented_modules=1 "$out/tsan"
 fi
-build_and_run binding "$cxx17" "$here/binding.cpp" "$link"
-build_and_run jobs "$cxx17" "$here/jobs.cpp" "$link"
-build_and_run services "$cxx17" "$here/services.cpp" "$link"
-build_and_run dlopen_cpp "$cxx17" "$here/dlopen.cpp" "-ldl -lpthread" "$library"
+build_and_run binding "$cxx23" "$here/binding.cpp" "$link"
+build_and_run jobs "$cxx23" "$here/jobs.cpp" "$link"
+build_and_run services "$cxx23" "$here/services.cpp" "$link"
+build_and_run dlopen_cpp "$cxx23" "$here/dlopen.cpp" "-ldl -lpthread" "$library"
 if [ -n "${TEST_ALL:-}" ]; then
-    build_and_run binding_plain "$cxx17 $plain_cxx" "$here/binding.cpp" "$link"
-    build_and_run jobs_plain "$cxx17 $plain_cxx" "$here/jobs.cpp" "$link"
-    build_and_run services_plain "$cxx17 $plain_cxx" "$here/services.cpp" "$link"
-    build_and_run dlopen_cpp_plain "$cxx17 $plain_cxx" "$here/dlopen.cpp" "-ldl -lpthread" \
+    build_and_run binding_plain "$cxx23 $plain_cxx" "$here/binding.cpp" "$link"
+    build_and_run jobs_plain "$cxx23 $plain_cxx" "$here/jobs.cpp" "$link"
+    build_and_run services_plain "$cxx23 $plain_cxx" "$here/services.cpp" "$link"
+    build_and_run dlopen_cpp_plain "$cxx23 $plain_cxx" "$here/dlopen.cpp" "-ldl -lpthread" \
         "$library"
 fi
 
@@ -226,9 +227,9 @@ scenario() { # NAME "COMPILER FLAGS" SOURCE
         runs one "scenario-$1" python3 "$root/tests/conformance/driver.py" $runner "$out/$1"
 }
 if [ "$mode" != plain ]; then
-    scenario peer_c "$c11" peer.c
-    scenario peer_cpp "$cxx17" peer.cpp
-    scenario peer_cpp_plain "$cxx17 $plain_cxx" peer.cpp
+    scenario peer_c "$c23" peer.c
+    scenario peer_cpp "$cxx23" peer.cpp
+    scenario peer_cpp_plain "$cxx23 $plain_cxx" peer.cpp
 fi
 
 # ---- what users copy: the binding's program, the installed form, the demo programs ----
@@ -253,13 +254,13 @@ demos() {
 installed() {
     "$root/bindings/cpp/install.sh" "$out/prefix" "$library" || return 1
     only="-I$out/prefix/include"
-    $CXX -std=c++17 $warnings $only "$out/readme.cpp" -o "$out/readme_installed" \
+    $CXX -std=c++23 $warnings $only "$out/readme.cpp" -o "$out/readme_installed" \
         -L"$out/prefix/lib" -lcluster_gossip || return 1
     env LD_LIBRARY_PATH="$out/prefix/lib" "$out/readme_installed" || return 1
     echo '#define CLUSTER_GOSSIP_DLOPEN
 #include <cluster_gossip.hpp>
 int main() { return cluster_gossip::load().empty() ? 0 : 1; }' >"$out/load_installed.cpp"
-    $CXX -std=c++17 $warnings $only "$out/load_installed.cpp" -o "$out/load_installed" -ldl \
+    $CXX -std=c++23 $warnings $only "$out/load_installed.cpp" -o "$out/load_installed" -ldl \
         -lpthread || return 1
     env LD_LIBRARY_PATH="$out/prefix/lib" "$out/load_installed"
 }
@@ -267,13 +268,13 @@ int main() { return cluster_gossip::load().empty() ? 0 : 1; }' >"$out/load_insta
 if [ "$mode" = plain ]; then
     awk '/^```cpp$/ { inside = 1; next } /^```/ { inside = 0 } inside' \
         "$root/bindings/cpp/README.md" >"$out/readme.cpp"
-    build build-readme $cxx17 -o "$out/readme" "$out/readme.cpp" $link &&
+    build build-readme $cxx23 -o "$out/readme" "$out/readme.cpp" $link &&
         runs one readme-program "$out/readme"
 fi
 if [ "$mode" = plain ] && [ -n "${TEST_ALL:-}" ]; then
     runs one installed-headers installed
-    build build-demo-c $c11 -o "$out/demo_c" "$root/examples/demo/demo.c" $link &&
-        build build-demo-cpp $cxx17 -o "$out/demo_cpp" "$root/examples/demo/demo.cpp" $link &&
+    build build-demo-c $c23 -o "$out/demo_c" "$root/examples/demo/demo.c" $link &&
+        build build-demo-cpp $cxx23 -o "$out/demo_cpp" "$root/examples/demo/demo.cpp" $link &&
         runs one demo-programs demos
 fi
 

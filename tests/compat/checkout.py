@@ -85,7 +85,7 @@ def cargo(folder, *words, **variables):
 def in_history(commit):
     try:
         run("git", "cat-file", "-e", f"{commit}^{{commit}}", cwd=REPOSITORY)
-    except (AssertionError, FileNotFoundError):
+    except AssertionError, FileNotFoundError:
         return False
     return True
 

@@ -3,10 +3,9 @@
 import json
 import sys
 
+from checkout import HERE, PATIENCE_SECONDS, run
 from lab import Process
 from support.waiting import until_equal
-
-from checkout import HERE, PATIENCE_SECONDS, run
 
 # Size in bytes, and whether it can be compressed: a datagram, a stream, and parts of a value.
 VALUES = {"small": (10, False), "medium": (10_000, False), "large": (1_500_000, False)}

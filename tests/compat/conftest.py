@@ -1,7 +1,6 @@
 import contextlib
 
 import pytest
-
 from checkout import CURRENT, LEVELS, TODAY, build, missing_history
 from cluster import Cluster
 

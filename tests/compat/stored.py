@@ -11,10 +11,9 @@ import sys
 import tempfile
 from pathlib import Path
 
+from checkout import PATIENCE_SECONDS, SCRIPT_PATH, TODAY, binding, run
 from lab import Namespace
 from support.waiting import until
-
-from checkout import PATIENCE_SECONDS, SCRIPT_PATH, TODAY, binding, run
 
 gossip = binding()
 SETTINGS_TEXT = """\

@@ -1,9 +1,8 @@
 """Members of a release and of today take part in the same election, roster and shared values."""
 
 import pytest
-from support.waiting import until, until_equal
-
 from checkout import PATIENCE_SECONDS
+from support.waiting import until, until_equal
 
 pytestmark = pytest.mark.slow
 

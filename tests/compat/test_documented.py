@@ -10,7 +10,6 @@ import shutil
 import subprocess
 
 import pytest
-
 from breaks import NAMES, PROGRAMS
 from checkout import CURRENT, REPOSITORY, ROOT, TARGET, TODAY, binding, cargo, extract, run
 
@@ -18,6 +17,7 @@ from checkout import CURRENT, REPOSITORY, ROOT, TARGET, TODAY, binding, cargo, e
 FROM_RELEASE = "docs examples tests/lab tests/manual tests/support tools/docs"
 # The examples get these files from the working tree, because they name the version to build with.
 MANIFESTS = ("Cargo.toml", "go.mod", "go.sum")
+GO_DIRECTIVE = re.search(r"(?m)^go .*", (ROOT / "bindings/go/go.mod").read_text())[0]
 MANUAL = "tests/manual/test_"
 # Name -> the release's test module, and pytest's -k expression.
 PARTS = {
@@ -86,6 +86,11 @@ def assemble(root, steps):
         (root / name).parent.mkdir(parents=True, exist_ok=True)
         if not (root / name).exists():
             (root / name).symlink_to(target)
+
+    # These tests write a go.mod. In the documented steps, `go mod tidy` raises its Go version.
+    for name in ("readme", "testing_page"):
+        harness = root / f"{MANUAL}{name}.py"
+        harness.write_text(re.sub(r'"go 1\.\d+"', f'"{GO_DIRECTIVE}"', harness.read_text()))
 
     for step in steps:
         text = (root / step.file).read_text()

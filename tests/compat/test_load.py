@@ -5,10 +5,9 @@ import itertools
 import time
 
 import pytest
-from support.waiting import until
-
 from checkout import TODAY
 from cluster import Cluster
+from support.waiting import until
 
 pytestmark = pytest.mark.slow
 

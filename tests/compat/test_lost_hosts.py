@@ -6,10 +6,9 @@ A paused process stands for a lost host: it is silent, but it does not refuse co
 import contextlib
 
 import pytest
-from support.waiting import until, until_equal
-
 from checkout import PATIENCE_SECONDS, TODAY, run
 from cluster import Cluster
+from support.waiting import until, until_equal
 from test_coordination import elected
 from test_rollout import campaign, serve, wait_for_vote
 

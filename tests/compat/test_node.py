@@ -1,10 +1,9 @@
 """A Node.js member exchanges values with a member of the current release."""
 
 import pytest
-from support.waiting import until_equal
-
 from checkout import PATIENCE_SECONDS, REPOSITORY, TODAY, run
 from cluster import Member
+from support.waiting import until_equal
 
 ECHO = """
     const { Node } = require("cluster-gossip");

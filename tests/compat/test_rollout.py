@@ -1,9 +1,8 @@
 """Messages, the automatic quorum and the shared values file, in an upgrade and in a rollback."""
 
 import pytest
-from support.waiting import until
-
 from checkout import PATIENCE_SECONDS
+from support.waiting import until
 from test_coordination import elected, start
 
 pytestmark = pytest.mark.slow

@@ -3,11 +3,10 @@
 import time
 
 import pytest
+from checkout import TODAY, build, run
 from lab import Network
 from support.sharer import Sharer
 from support.waiting import until
-
-from checkout import TODAY, build, run
 
 pytestmark = pytest.mark.slow
 

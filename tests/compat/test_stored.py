@@ -8,11 +8,11 @@ import shutil
 import subprocess
 
 import pytest
+import stored
+from checkout import HERE, PATIENCE_SECONDS, RELEASES, TODAY
 from support.ports import free_ports
 from support.waiting import until
 
-import stored
-from checkout import HERE, PATIENCE_SECONDS, RELEASES, TODAY
 from wire import Packet, varint
 
 

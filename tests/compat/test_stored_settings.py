@@ -7,9 +7,8 @@ import json
 import shutil
 
 import pytest
-from lab import UnavailableError
-
 import stored
+from lab import UnavailableError
 from test_stored import files
 
 # The stored settings files that are refused as unsafe: the text that the refusal must contain, the

@@ -3,9 +3,8 @@
 import json
 
 import pytest
-from support.waiting import until, until_equal
-
 from checkout import TODAY, run
+from support.waiting import until, until_equal
 
 pytestmark = pytest.mark.slow
 

@@ -23,7 +23,7 @@ from support.checkout import EXAMPLES, INCLUDE, IS_BUILT, LINK, ROOT
 from support.waiting import LIMIT_SECONDS, until
 
 BUILD = ROOT / "build" / "hosts"
-CXX = f"c++ -std=c++17 {INCLUDE} {HERE}/peers/peer.cpp {LINK}"
+CXX = f"c++ -std=c++23 {INCLUDE} {HERE}/peers/peer.cpp {LINK}"
 # With the race detector, a race ends a program with a status other than 0. The gate does without,
 # because Go would compile its standard library twice.
 RACE = "-race" if os.environ.get("TEST_ALL") else ""
@@ -31,7 +31,7 @@ GO = f"{ROOT}/bindings/go/repo-go build -C {HERE}/peers/go {RACE}"
 DOTNET = f"{ROOT}/tools/dotnet.sh"
 # language: the command that builds its peer, the command that runs it
 PEERS = {
-    "C": (f"cc -std=c11 {INCLUDE} {HERE}/peers/peer.c {LINK} -o {BUILD}/c", f"{BUILD}/c"),
+    "C": (f"cc -std=c23 {INCLUDE} {HERE}/peers/peer.c {LINK} -o {BUILD}/c", f"{BUILD}/c"),
     "C++": (f"{CXX} -o {BUILD}/cpp", f"{BUILD}/cpp"),
     "C++ without exceptions": (
         f"{CXX} -fno-exceptions -fno-rtti -o {BUILD}/plain",

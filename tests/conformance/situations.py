@@ -108,13 +108,13 @@ GUESTS = "tests/conformance/guests"
 # A listed language must have its program: a failed build fails each of its cells.
 LANGUAGES = {
     "C": Language(
-        f"cc -std=c11 -D_GNU_SOURCE {INCLUDE} {GUESTS}/guest.c {LINK} -lm -o {BUILD}/guest-c",
+        f"cc -std=c23 -D_GNU_SOURCE {INCLUDE} {GUESTS}/guest.c {LINK} -lm -o {BUILD}/guest-c",
         f"{BUILD}/guest-c",
         differs={"uncaught": (-6, DEAD), "exit-on-signal": (3, EITHER)},
         impossible={"scope-ends": "C has no destructors", "failing-callback": "nor exceptions"},
     ),
     "C++": Language(
-        f"c++ -std=c++17 {INCLUDE} {GUESTS}/guest.cpp {LINK} -o {BUILD}/guest-cpp",
+        f"c++ -std=c++23 {INCLUDE} {GUESTS}/guest.cpp {LINK} -o {BUILD}/guest-cpp",
         f"{BUILD}/guest-cpp",
         differs={"uncaught": (-6, DEAD), "exit-on-signal": (3, EITHER)},
     ),

@@ -83,10 +83,10 @@ export PKG_CONFIG_PATH=$prefix/lib/pkgconfig
 {
     check "pkg-config knows the version" \
         test "$(pkg-config --modversion cluster_gossip)" = "$version"
-    check "C, by pkg-config: links" cc -std=c11 "$work/src/program.c" -o "$work/c" \
+    check "C, by pkg-config: links" cc -std=c23 "$work/src/program.c" -o "$work/c" \
         $(pkg-config --cflags --libs cluster_gossip) -Wl,-rpath,"$prefix/lib"
     check "C, by pkg-config: runs" "$work/c"
-    check "C, the static library: links" cc -std=c11 -I"$prefix/include" "$work/src/program.c" \
+    check "C, the static library: links" cc -std=c23 -I"$prefix/include" "$work/src/program.c" \
         "$prefix/lib/libcluster_gossip.a" -o "$work/static" \
         $(pkg-config --libs --static cluster_gossip | sed 's/-lcluster_gossip//')
 }
@@ -97,7 +97,7 @@ check "C, a static program: links" cc -static "$work/src/program.c" -o "$work/al
 check "C, a static program: runs" "$work/all-static"
 
 cat >"$work/src/CMakeLists.txt" <<'CMAKE'
-cmake_minimum_required(VERSION 3.16)
+cmake_minimum_required(VERSION 4.4)
 project(program C)
 find_package(cluster_gossip 0.1 REQUIRED)
 foreach(form cluster_gossip static)

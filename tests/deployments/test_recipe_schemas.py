@@ -56,7 +56,7 @@ def test_tool_accepts_recipe(name: str) -> None:
         ("compose.yaml", "stop_grace_period", "stop_grace", "stop_grace"),
         ("compose.yaml", "secrets: [secret]", "secrets: [locks]", "locks"),
         ("shop.service", "StateDirectory", "StateFolder", "StateFolder"),
-        ("shop.service", "/usr/bin/python3", "/usr/bin/absent", "absent"),
+        ("shop.service", "ExecStart=python3", "ExecStart=absent", "absent"),
     ],
 )
 def test_tool_refuses_broken_recipe(

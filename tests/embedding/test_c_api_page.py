@@ -75,7 +75,7 @@ def test_program_of_the_header_prints_the_greetings_of_its_copies(tmp_path):
     code = re.sub(r"(?m)^ \*", "", code).replace("cluster=hello", ports)
     assert ports in code
     (tmp_path / "hello.c").write_text(code)
-    build = "cc -std=c11 -Wall -Wextra -Werror hello.c -lcluster_gossip -o hello"
+    build = "cc -std=c23 -Wall -Wextra -Werror hello.c -lcluster_gossip -o hello"
     subprocess.run(build.split(), cwd=tmp_path, env=INSTALLED, check=True)
 
     def start(name):

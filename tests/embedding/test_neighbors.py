@@ -50,7 +50,7 @@ def test_embedded_python_with_its_own_copy_leaves_the_node_of_its_host_alone(tmp
     config = sysconfig.get_config_vars()
     python = f"-L{config['LIBDIR']} -Wl,-rpath,{config['LIBDIR']}"
     python += f" -lpython{config['LDVERSION']}"
-    run(f"c++ -std=c++17 {INCLUDE} {PROGRAMS}/python_host.cpp {LINK} {python}", tmp_path)
+    run(f"c++ -std=c++23 {INCLUDE} {PROGRAMS}/python_host.cpp {LINK} {python}", tmp_path)
     copy = shutil.copy(RELEASE / "libcluster_gossip.so", tmp_path / "copy.so")
     output = run("./a.out", tmp_path, CLUSTER_GOSSIP_LIBRARY=str(copy))
     assert output.splitlines() == ["the script has 0", "the host has 1"]

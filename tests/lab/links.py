@@ -55,7 +55,7 @@ def delayed_link(rtt_ms: float, loss_percent: float = 0, mbit: float = 0) -> Ite
     require("tun")
     with tempfile.TemporaryDirectory(prefix="lab-") as folder:
         program, source = Path(folder, "delay"), Path(__file__).with_name("delay.c")
-        compiler = [os.environ.get("CC", "cc"), "-std=c11", "-D_GNU_SOURCE", "-O2"]
+        compiler = [os.environ.get("CC", "cc"), "-std=c23", "-D_GNU_SOURCE", "-O2"]
         subprocess.run([*compiler, source, "-o", program], check=True)
         arguments = ["delay0", str(round(rtt_ms * 500)), str(loss_percent / 100)]
         with near.start([program, *arguments]) as reflector:

@@ -150,9 +150,7 @@ class Process(subprocess.Popen[bytes]):
         self.wait_paused()
 
     def wait_paused(self) -> None:
-        # Python has no waitid on macOS before version 3.13.
-        if hasattr(os, "waitid"):
-            os.waitid(os.P_PID, self.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
+        os.waitid(os.P_PID, self.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
         self.is_paused = True
 
     def resume(self) -> None:

@@ -25,7 +25,7 @@ def build(source: Path, folder: Path) -> str:
     compilers = {
         ".go": f"{ROOT}/bindings/go/repo-go build -C {source.parent} -o $PWD/program .",
         ".cs": f"cp {source} . && {ROOT}/bindings/csharp/build.sh $PWD/{source.name}",
-        ".cpp": f"c++ -std=c++17 {INCLUDE} {source} -o program {LINK}",
+        ".cpp": f"c++ -std=c++23 {INCLUDE} {source} -o program {LINK}",
         ".c": f"cc {INCLUDE} {source} -o program {LINK}",
     }
     commands = {

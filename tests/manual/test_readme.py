@@ -85,7 +85,7 @@ def rust_program(path):
 def go_program(path):
     """Builds a separate module, as a user's would be."""
     module = path.parent
-    lines = ["module readme-program", "go 1.24", f"require {GO_BINDING} v0.5.0"]
+    lines = ["module readme-program", "go 1.27", f"require {GO_BINDING} v0.5.0"]
     lines.append(f"replace {GO_BINDING} => {ROOT}/bindings/go")
     (module / "go.mod").write_text("\n".join(lines))
     run(f"{ROOT}/bindings/go/repo-go vet -C {module} .")
@@ -105,7 +105,7 @@ def compiled(language, path):
     if language == "python":
         return f"{sys.executable} {path}"
     if language in ("c", "cpp"):
-        compiler = {"c": "cc -std=c11", "cpp": "c++ -std=c++17"}[language]
+        compiler = {"c": "cc -std=c23", "cpp": "c++ -std=c++23"}[language]
         run(f"{compiler} {INCLUDE} {path} -o {out} {LINK}")
         return str(out)
     return {"rust": rust_program, "go": go_program, "csharp": csharp_program}[language](path)

@@ -25,7 +25,7 @@ def test_python_tests_pass(project):
 
 
 def test_go_test_passes(project):
-    lines = ["module app", "go 1.24", f"require {GO_BINDING} v0.0.0"]
+    lines = ["module app", "go 1.27", f"require {GO_BINDING} v0.0.0"]
     lines.append(f"replace {GO_BINDING} => {ROOT}/bindings/go")
     (project / "go.mod").write_text("\n".join(lines))
     output = run(f"{ROOT}/bindings/go/repo-go test -C {project} -count=1 -v .")

@@ -10,9 +10,9 @@ build() {
     mkdir -p "$tree/tests/model" "$tree"/src/{engine/coordination,engine/members,model}
     # Only the files that tools/suites/table lists as this suite's inputs.
     for path in engine/coordination/leases engine/members/registry model/voters.rs time.rs; do
-        cp -r "$root/src/$path" "$tree/src/$path"
+        cp -R "$root/src/$path" "$tree/src/$path"
     done
-    cp -r "$root"/tests/model/{Cargo.toml,Cargo.lock,src} "$tree/tests/model"
+    cp -R "$root"/tests/model/{Cargo.toml,Cargo.lock,src} "$tree/tests/model"
     if (($#)); then patch --quiet --batch -p1 -d "$tree" -i "$1"; fi
     cargo build --quiet --release --locked --manifest-path "$tree/tests/model/Cargo.toml" \
         --target-dir "$root/build/model/target"

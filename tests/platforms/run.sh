@@ -10,7 +10,7 @@ PATH=$(tools/dotnet.sh --root):$PATH:/usr/sbin:/sbin
 if [[ ! ${TEST_NAMESPACE:-} ]]; then
     mkdir -p build/platforms
     if [[ $TEST_PLATFORM != linux ]]; then
-        tools/cross/cargo.sh x86_64-pc-windows-gnu build --release --locked \
+        cargo build --target x86_64-pc-windows-gnu --release --locked \
             --package cluster-gossip-capi --package cluster-gossip-cli --target-dir build/windows
     fi
     [[ $TEST_PLATFORM != build ]] || exit 0

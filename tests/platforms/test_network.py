@@ -86,7 +86,8 @@ def test_lan_between_macs(version: str, tmp_path: Path) -> None:
         "from cluster_gossip import Node\n"
         "Node(cluster='shop', seeds='lan+4710', seal='off').wait_for_members(2)"
     )
-    with running(AGENT, LD_PRELOAD=shim), running(
-        command(PYTHON, "-c", program), LD_PRELOAD=shim
-    ) as member:
+    with (
+        running(AGENT, LD_PRELOAD=shim),
+        running(command(PYTHON, "-c", program), LD_PRELOAD=shim) as member,
+    ):
         assert member.wait(PATIENCE) == 0

@@ -32,7 +32,7 @@ CASES = [
 def empty_folder():
     shutil.rmtree(WORK, ignore_errors=True)
     (WORK / "tests").mkdir(parents=True)
-    (WORK / "go.mod").write_text("module p\n\ngo 1.24\n")
+    (WORK / "go.mod").write_text("module p\n\ngo 1.27\n")
 
 
 def failing_linters(name, text):

@@ -4,14 +4,12 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable
-from typing import TypeVar
 
-T = TypeVar("T")
 # Ends a wait that hangs. No test measures it, so a slow machine passes.
 LIMIT_SECONDS = 60
 
 
-def until(what: str, probe: Callable[[], T], seconds: float = LIMIT_SECONDS) -> T:
+def until[T](what: str, probe: Callable[[], T], seconds: float = LIMIT_SECONDS) -> T:
     """Calls `probe` until it returns a true value, and returns that value."""
     return _poll(what, probe, bool, seconds)
 
@@ -21,7 +19,7 @@ def until_equal(what: str, probe: Callable[[], object], wanted: object) -> None:
     _poll(f"{what} is {wanted!r}", probe, lambda found: found == wanted, LIMIT_SECONDS)
 
 
-def _poll(what: str, probe: Callable[[], T], accepts: Callable[[T], bool], seconds: float) -> T:
+def _poll[T](what: str, probe: Callable[[], T], accepts: Callable[[T], bool], seconds: float) -> T:
     deadline = time.monotonic() + seconds
     while not accepts(result := probe()):
         if time.monotonic() > deadline:

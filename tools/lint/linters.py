@@ -104,7 +104,7 @@ def staticcheck(files: list[Path]) -> bool:
 
 def clang_tidy(files: list[Path]) -> bool:
     flags = ("-D_GNU_SOURCE", "-Iinclude", "-Ibindings/cpp", "-Wno-pragma-once-outside-header")
-    c, cpp = ("-xc", "-std=c11"), ("-xc++", "-std=c++17")
+    c, cpp = ("-xc", "-std=c23"), ("-xc++", "-std=c++23")
     # Following every path through the standard library takes over a minute for one C++ test.
     depth = "mode=deep" if os.environ.get("TEST_ALL") else "mode=shallow,max-nodes=10000"
     analyzer = ("-Xclang", "-analyzer-config", "-Xclang", depth)
@@ -200,33 +200,18 @@ def kind(file: Path) -> str:
     return ".py" if b"python" in line else ".sh" if line.endswith(b"sh") else ""
 
 
-def go_version(text: str) -> list[int]:
-    return [int(part) for part in re.findall(r"\bgo ?(\d+)\.(\d+)", text)[0]]
-
-
-def is_left_out(module: str) -> bool:
-    if not os.environ.get("TEST_ALL"):
-        return True
-    installed = subprocess.check_output(["bindings/go/repo-go", "version"], text=True)
-    # A library that a benchmark compares with may need a newer Go than this project does.
-    is_too_new = go_version(Path(module, "go.mod").read_text("utf-8")) > go_version(installed)
-    if is_too_new:
-        print(f"staticcheck leaves out {module}, which needs a newer Go")
-    return is_too_new
-
-
 def all_files() -> list[Path]:
     listing = ["git", "ls-files", "-z", "--cached", "--others", "--exclude-standard"]
     names = subprocess.check_output(listing, text=True).split("\0")
     return sorted(file for file in map(Path, names) if file.is_file())
 
 
-def files_of_repository(has_go: bool) -> Iterator[Path]:
+def files_of_repository() -> Iterator[Path]:
     lines = UNLINTED.read_text(encoding="utf-8").splitlines()
     unlinted = {line for line in lines if not line.startswith("#")}
     if gone := sorted(name for name in unlinted if not Path(name).exists()):
         sys.exit(f"{UNLINTED} lists {', '.join(gone)}: correct or remove the line")
-    left_out = tuple(filter(is_left_out, SLOW_MODULES)) if has_go else ()
+    left_out = () if os.environ.get("TEST_ALL") else SLOW_MODULES
     for name in map(str, all_files()):
         if name.startswith(SLOW_EXAMPLES) and not os.environ.get("TEST_ALL"):
             continue
@@ -245,7 +230,7 @@ def main() -> int:
     os.chdir(ROOT)
     if missing := [str(file) for file in given if not file.is_file()]:
         sys.exit(f"there is no file {', '.join(missing)}")
-    files, status = given or list(files_of_repository(options.language in (None, "go"))), 0
+    files, status = given or list(files_of_repository()), 0
     for language, linter, kinds in LINTERS:
         if options.language not in (None, language):
             continue

@@ -114,7 +114,7 @@ def blocked(step: Step, needed: Sequence[Result]) -> Result | None:
 
 def run(
     steps: Sequence[Step], logs: Path, env: Mapping[str, str], limit: float = LIMIT_SECONDS
-) -> Generator[Result, None, None]:
+) -> Generator[Result]:
     """Yields the result of each step as it ends. Earlier steps of the list start first."""
     waiting, began = list(steps), time.monotonic()
     running: list[Running] = []

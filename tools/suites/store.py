@@ -62,7 +62,7 @@ class Store:
     def read(self, name: str, key: str) -> Record:
         try:
             return Record(**json.loads(self.path(name, key).read_text("utf-8")))
-        except (OSError, ValueError, TypeError):
+        except OSError, ValueError, TypeError:
             return Record()
 
     def write(self, name: str, key: str, passed: int) -> Record:

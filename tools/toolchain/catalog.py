@@ -12,15 +12,16 @@ from .compilers import Go, Rust, RustTarget
 from .dotnet import Dotnet
 from .sources import Conda, Npm, Script, System, SystemOr, Tool, Venv
 
-# ESLint needs a newer version than the binding does.
 NODE_PROBE = """command -v npm && node -e '
-    const [major, minor] = process.versions.node.split(".").map(Number);
     console.log(process.version);
-    process.exit(major > 20 || (major === 20 && minor >= 19) ? 0 : 1);'"""
+    process.exit(parseInt(process.versions.node) >= 26 ? 0 : 1);'"""
 NAMESPACES_PROBE = """
     [ "$EUID" = 0 ] || user=--map-root-user
     ip -V && nsenter --version && unshare $user --net --mount ip link set lo up"""
-# If nats-server needs a newer Go, `go install` fetches that too.
+# staticcheck reads the compiler's export data, so it is built with the installed Go.
+STATICCHECK = (
+    "GOBIN=$PWD/build/staticcheck/bin go install honnef.co/go/tools/cmd/staticcheck@v0.8.2"
+)
 NATS = (
     "GOBIN=$PWD/build/nats/bin CGO_ENABLED=0 go install github.com/nats-io/nats-server/v2@v2.15.0"
 )
@@ -54,7 +55,7 @@ TOOLS: dict[str, Tool] = {
     "go": Go(),
     "dotnet-sdk": Dotnet(with_net8=False),
     "dotnet": Dotnet(with_net8=True),
-    "nodejs": SystemOr(NODE_PROBE, Conda("node", "nodejs 22.*")),
+    "nodejs": SystemOr(NODE_PROBE, Conda("node", "nodejs 26.*")),
     "npm-packages": Npm("."),
     "pytest": Venv("venv", "tools/setup/requirements.txt"),
     # Linters
@@ -64,13 +65,17 @@ TOOLS: dict[str, Tool] = {
     "cargo-tools": venv("cargo"),
     "linters": venv("lint"),
     "clang-tidy": venv("clang-tidy"),
-    "staticcheck": Conda("staticcheck", "staticcheck 2026.1.*"),
+    "staticcheck": Script("staticcheck", STATICCHECK),
     "actionlint": Conda("actionlint", "--no-deps; actionlint 1.*"),
     # Programs of the system
     "binutils": System("binutils", "nm --version && readelf --version"),
     "bubblewrap": System("bubblewrap", "bwrap --version"),
     "chromium": System("chromium", "chromium --version 2>/dev/null"),
-    "cmake": System("cmake", "cmake --version"),
+    "cmake": System(
+        "",
+        "cmake --version && cmake -P <(echo 'cmake_minimum_required(VERSION 4.4)')",
+        "install CMake 4.4 or later (https://cmake.org/download)",
+    ),
     "dnsmasq": System("dnsmasq-base", "dnsmasq --version"),
     "git": System("git", "git --version"),
     # The installation tests clone the latest commit.
@@ -95,7 +100,6 @@ TOOLS: dict[str, Tool] = {
     "patch": System("patch", "patch --version"),
     "pkg-config": System("pkg-config", "pkg-config --version"),
     "procps": System("procps", "pgrep --version"),
-    "system-python": System("python3", "/usr/bin/python3 --version"),
     "systemd": System("systemd", "systemd-analyze --version"),
     "valgrind": System("valgrind libc6-dbg", "valgrind --version && valgrind -q true"),
     "xz": System("xz-utils", "xz --version"),
@@ -134,7 +138,8 @@ TOOLS: dict[str, Tool] = {
         "qemu-aarch64-static --version && test -e /usr/aarch64-linux-gnu/lib/libc.so.6",
     ),
     "wine64": System("wine64", "/usr/lib/wine/wine64 --version"),
-    "windows-runtimes": Conda("windows-tools", "--windows; python 3.12.*; dotnet-runtime 10.*"),
+    # The newest Python that conda-forge has for Windows.
+    "windows-runtimes": Conda("windows-tools", "--windows; python 3.14.*; dotnet-runtime 10.*"),
     "windows-pytest": Script("windows-pytest", WINDOWS_PYTEST),
     "zig": venv("dist"),
     # Packages and documentation
@@ -145,9 +150,7 @@ TOOLS: dict[str, Tool] = {
         "docs-tools", "mdbook 0.5.*; mdbook-mermaid 0.17.*; doxygen 1.18.*; lychee 0.23.*"
     ),
     "ninja": System("ninja-build", "ninja --version"),
-    # The current npm does not run on the oldest Node.js that the binding supports.
-    "nodejs-current": Conda("node-current", "nodejs >=24.15,<25"),
-    "package-managers": Npm("tools/setup/package-managers", node="node-current"),
+    "package-managers": Npm("tools/setup/package-managers"),
     "vcpkg-tool": Conda("vcpkg", "vcpkg 2023.*"),
 }
 
@@ -157,7 +160,7 @@ REQUIRES = {
     "opentelemetry-node": "nodejs",
     "playwright": "nodejs chromium",
     "pm2": "nodejs",
-    "package-managers": "nodejs-current",
+    "package-managers": "nodejs",
     "nats": "go",
     "staticcheck": "go",
     "windows-pytest": "windows-runtimes native-pytest",
@@ -178,10 +181,9 @@ GROUPS = {
     "wine": "mingw wine64",
     "windows": "build go dotnet-sdk pytest namespaces dns-servers wine windows-pytest"
     " x86_64-pc-windows-gnu",
-    "kubernetes": "build pytest namespaces nftables bubblewrap openssl system-python control-plane",
+    "kubernetes": "build pytest namespaces nftables bubblewrap openssl control-plane",
     "dist": "build git",
     "dist-test": "build git pkg-config",
-    "node-current": "package-managers",
     "vcpkg": "cmake ninja archivers vcpkg-tool",
 }
 

@@ -1,13 +1,11 @@
-"""Rust and Go. The choice of a toolchain is the user's, so these are mostly only checked."""
+"""Rust and Go. The choice of a toolchain is the user's, so these are only checked."""
 
 from __future__ import annotations
 
 import re
-import shutil
-from contextlib import suppress
 from dataclasses import dataclass
 
-from .sources import ROOT, Conda, Tool, UnavailableError, apt_install, check, output, run
+from .sources import ROOT, Tool, UnavailableError, check, output, run
 
 
 def numbers(text: str) -> list[int]:
@@ -43,17 +41,11 @@ class Go(Tool):
         return found if numbers(found) >= numbers(required("bindings/go/go.mod", "go")) else None
 
     def install(self) -> None:
-        # Debian's Go is new enough since Debian 13.
-        debian = ROOT.joinpath("/etc/debian_version")
-        if not shutil.which("go") and debian.exists() and numbers(debian.read_text()) >= [13]:
-            with suppress(UnavailableError):
-                apt_install("golang-go")
-        if self.version() is None:
-            raise UnavailableError(
-                f"Go {required('bindings/go/go.mod', 'go')} or later is needed, found"
-                f" {output('go version') or 'none'}; install it (https://go.dev/dl), and put its"
-                " bin directory into the PATH"
-            )
+        raise UnavailableError(
+            f"Go {required('bindings/go/go.mod', 'go')} or later is needed, found"
+            f" {output('go version') or 'none'}; install it (https://go.dev/dl), and put its"
+            " bin directory into the PATH"
+        )
 
 
 @dataclass(frozen=True)
@@ -62,23 +54,10 @@ class RustTarget(Tool):
 
     target: str
 
-    def fallback(self) -> Conda | None:
-        """A second toolchain for macOS and Windows, which tools/cross/cargo.sh uses if needed."""
-        if not re.search("apple-darwin|windows-gnu", self.target):
-            return None
-        targets = [output("rustc --print host-tuple"), "aarch64-apple-darwin"]
-        names = ["rust", "rust-src", *(f"rust-std-{t}" for t in [*targets, "x86_64-apple-darwin"])]
-        return Conda("rust-cross", "; ".join(["--no-deps", *(f"{n} ==1.94.0" for n in names)]))
-
     def version(self) -> str | None:
-        found = output(f'ls -d "$(rustc --print target-libdir --target {self.target})"')
-        fallback = self.fallback()
-        return found or (fallback.version() if fallback else None)
+        return output(f'ls -d "$(rustc --print target-libdir --target {self.target})"')
 
     def install(self) -> None:
-        if fallback := self.fallback():
-            fallback.install()
-            return
         check(
             run("sh", "-c", f"rustup target add {self.target}"),
             f"rustup cannot add {self.target}; get its standard library where you got rustc",

@@ -199,9 +199,6 @@ class Script(Local):
 class Npm(Local):
     """The packages of a lock file. `directory` is the directory of the lock file."""
 
-    # The directory in build/ of the Node.js that runs npm.
-    node: str = "node"
-
     @property
     def path(self) -> Path:
         return ROOT / self.directory / "node_modules"
@@ -214,7 +211,7 @@ class Npm(Local):
         options = "--include=dev --ignore-scripts --no-audit --no-fund"
         done = run(
             *("sh", "-c", f"npm ci --prefix {self.directory} {options}"),
-            PATH=f"{BUILD / self.node / 'bin'}:{os.environ['PATH']}",
+            PATH=f"{BUILD / 'node/bin'}:{os.environ['PATH']}",
         )
         check(done, f"npm could not install the packages of {self.directory}/package.json")
 

@@ -9,9 +9,9 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterator
 from itertools import islice
-from typing import Any, Dict
+from typing import Any
 
-Record = Dict[str, Any]
+Record = dict[str, Any]
 
 
 def of(history: list[Record], *kinds: str) -> Iterator[Record]:

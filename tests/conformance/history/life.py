@@ -193,7 +193,7 @@ class Life:
     def wait_held(self, seq: int, holders: Any, seconds: float) -> bool:
         try:
             self.node.wait_held(seq, holders, seconds)
-        except (errors.TimeoutError, errors.NotFoundError):
+        except errors.TimeoutError, errors.NotFoundError:
             return False
         return True
 

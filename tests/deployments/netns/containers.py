@@ -14,6 +14,7 @@ import re
 import shutil
 import signal
 import subprocess
+import sys
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
@@ -27,7 +28,7 @@ from support.waiting import LIMIT_SECONDS, until
 
 # The address of the switch. Probes come from there.
 GATEWAY = "10.0.0.254"
-PATH = "/usr/bin:/bin"
+PATH = "/usr/local/bin:/usr/bin:/bin"
 
 
 def own(path: Path, mode: int, user: int = 0, group: int = 0) -> Path:
@@ -161,6 +162,8 @@ class Container:
         command = ["bwrap", "--unshare-pid", "--as-pid-1", "--unshare-uts", "--hostname", self.name]
         command += ["--proc", "/proc", "--dev", "/dev"]
         system = {path: Path(path) for path in ("/usr", "/bin", "/lib", "/lib64")}
+        # The recipe's base image has its Python there.
+        system["/usr/local"] = Path(sys.base_prefix)
         for option, mounts in (
             ("--ro-bind-try", system),
             ("--ro-bind", self.files),

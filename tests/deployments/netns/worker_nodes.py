@@ -123,7 +123,7 @@ class WorkerNodes:
         self.runtime.workload = self.workloads[wanted["spec"]["containers"][0]["name"]]
         container = self.runtime.create(wanted["metadata"]["name"])
         container.files["/cli/cluster-gossip"] = RELEASE / "cluster-gossip"
-        container.program.environment["PATH"] = "/cli:/usr/bin:/bin"
+        container.program.environment["PATH"] = "/cli:/usr/local/bin:/usr/bin:/bin"
         pod = Pod(container.start(), wanted["spec"]["nodeName"], self.lab.address(container.host))
         self.report(pod)
         return pod

@@ -34,7 +34,7 @@ SEARCH_MINUTES = 20
 def deployments() -> list[Step]:
     """The slow suites that run real servers and frameworks, or hosts in network namespaces."""
     lab, test = "namespaces nftables", "tests/deployments/test_"
-    containers = f"{lab} bubblewrap dnsmasq system-python"
+    containers = f"{lab} bubblewrap dnsmasq"
     return [
         *shards(
             4, python("netns", f"{test}netns.py", "build-hosts build-peer", containers, "examples/")
