@@ -59,6 +59,7 @@ impl Engine {
     pub fn note_backlog(&mut self, now: Time, since: Time) {
         self.cx.now = now;
         self.cx.pace.note_delay(now, now.since(since));
+        self.cx.pace.health.note_backlog(now, since);
     }
 
     /// Handles new writes of hosts to the store.

@@ -40,17 +40,19 @@ impl LateTopics {
         if self.joined.is_empty() {
             self.prune(cx);
         }
-        self.joined.insert(life, cx.now);
+        self.joined.insert(life, cx.now.back(cx.pace.health.backlog_time(cx.now)));
     }
 
     pub(super) fn mark(&self, cx: &Context, lanes: &mut Lanes) {
         for missed in cx.store.messages.broadcasts.take_missed() {
             let life = missed.interest.head().life.nonce;
-            // The age of an entry excludes its time in the socket of a paused process. That matters
-            // only for a broadcast after the pause.
+            // The age of an entry excludes its time in the socket of a paused or starved process. A
+            // pause matters only for a broadcast after it.
             let pause = cx.pace.health.queued_time(cx.now);
             let follows_pause = cx.pace.health.woke().back(pause) < missed.last_broadcast;
-            let corrected = |time: Time| if follows_pause { time.back(pause) } else { time };
+            let backlog = cx.pace.health.backlog_time(cx.now);
+            let queued = if follows_pause { pause + backlog } else { backlog };
+            let corrected = |time: Time| time.back(queued);
             let opened = corrected(missed.interest.head().written());
             // During an outage, this node hears of a join long after it has happened.
             let synced = synced_at(cx, life).map(corrected);

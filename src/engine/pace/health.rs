@@ -37,6 +37,9 @@ pub(in crate::engine) struct LocalHealth {
     /// End and length of the last pause.
     woke: Time,
     pause: Duration,
+    /// When the socket last had a backlog, and for how long it had not been empty then.
+    backlog_seen: Time,
+    backlog: Duration,
 }
 
 impl LocalHealth {
@@ -48,6 +51,8 @@ impl LocalHealth {
             lag_seen: now,
             woke: Time::default(),
             pause: Duration::ZERO,
+            backlog_seen: Time::default(),
+            backlog: Duration::ZERO,
         }
     }
 
@@ -88,5 +93,16 @@ impl LocalHealth {
     /// How long a packet may have waited in the sockets of this node.
     pub(in crate::engine) fn queued_time(&self, now: Time) -> Duration {
         if now.since(self.woke) < QUEUE_DRAINED { self.pause } else { Duration::ZERO }
+    }
+
+    /// Notes that the socket has not been empty since `since`.
+    pub(in crate::engine) fn note_backlog(&mut self, now: Time, since: Time) {
+        (self.backlog_seen, self.backlog) = (now, now.since(since));
+    }
+
+    /// Upper bound on the time that a packet has waited behind others. A process that is starved of
+    /// CPU can read its packets seconds late without ever being paused.
+    pub(in crate::engine) fn backlog_time(&self, now: Time) -> Duration {
+        if now.since(self.backlog_seen) < QUEUE_DRAINED { self.backlog } else { Duration::ZERO }
     }
 }

@@ -355,6 +355,26 @@ fn topic_that_waits_in_the_socket_of_a_paused_sender_gets_a_gap() {
     }
 }
 
+/// Unlike a paused sender, this one fires its timers on time.
+#[test]
+fn topic_that_waits_in_the_socket_of_a_starved_sender_gets_a_gap() {
+    for seed in seeds(4) {
+        let mut test = Test::with_grace(seed, GRACE, LARGE);
+        test.world.slow(1, 40 * MS);
+        for _ in 0..100 {
+            assert!(test.apps.send(&mut test.world, 2, To::Others, 8).is_ok());
+            test.run(2 * MS);
+        }
+        test.apps.listen(&mut test.world, 0);
+        test.run(SECOND);
+        assert_eq!(test.apps.send(&mut test.world, 1, To::Others, 8), Ok(2), "seed {seed}");
+        test.run(5 * SECOND);
+        test.world.slow(1, Duration::ZERO);
+        test.reunite();
+        assert_eq!(test.apps.ledger.gaps_and_owed((1, 0)).0, 1, "seed {seed}");
+    }
+}
+
 /// The newcomer's entries wait in the sender's socket, so they look as new as the broadcast.
 #[test]
 fn member_that_joins_during_a_senders_pause_gets_a_gap() {
