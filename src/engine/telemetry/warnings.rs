@@ -25,6 +25,8 @@ pub(in crate::engine) struct Warnings {
     lines: TokenBucket,
     /// Number of lines that got the level `info` since the last summary.
     lowered: u64,
+    /// Budget of the warnings about elections without a leader, of which there may be thousands.
+    vacancies: TokenBucket,
 }
 
 impl Warnings {
@@ -34,6 +36,7 @@ impl Warnings {
             next: HashMap::default(),
             lines: TokenBucket::new(now, 1.0, LINES_MAX),
             lowered: 0,
+            vacancies: TokenBucket::new(now, 1.0, LINES_MAX),
         }
     }
 
@@ -45,6 +48,11 @@ impl Warnings {
             *next = now + WARNING_INTERVAL;
         }
         is_due
+    }
+
+    /// Returns whether one more election may warn that it has no leader.
+    pub(in crate::engine) fn allow_vacancy(&mut self, now: Time) -> bool {
+        self.vacancies.spend(now, 1, 0.0)
     }
 
     /// Whether a warning with this cause was ever sent.

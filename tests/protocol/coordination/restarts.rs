@@ -2,10 +2,14 @@
 //! each step that no two leases overlap and that terms grow, and allows no exception here.
 
 use std::net::SocketAddr;
+use std::time::Duration;
 
 use cluster_gossip::LeaderOptions;
 use cluster_gossip::engine::Outcome;
 use cluster_gossip::model::Holders;
+use cluster_gossip::model::event::kind;
+use cluster_gossip::store::events::hub::Filter;
+use cluster_gossip::store::events::queue::Queue;
 use gossip_sim::faults::hosts;
 use gossip_sim::run::{MS, SECOND, must, seeds};
 use gossip_sim::world::{Network, Start, World};
@@ -208,6 +212,32 @@ fn survivor_leads_once_the_lost_hosts_are_retired() {
         let lost = [0, 1].map(|host| address(host).ip().to_string());
         hosts.world.call(survivor, |engine, now| engine.retire(now, &lost)).unwrap();
         assert_eq!(hosts.leader_after(5), survivor, "seed {seed}");
+    }
+}
+
+#[test]
+fn leader_with_the_votes_names_the_silent_seed_hosts_in_each_election() {
+    for seed in seeds(3) {
+        let mut hosts = Hosts::new(seed, 3, true);
+        let (idle, follower) = (hosts.boot(0), hosts.boot(2));
+        let leader = hosts.start(1, 0);
+        hosts.world.stand(leader, "other", LeaderOptions::new().auto_quorum()).unwrap();
+        assert_eq!(hosts.leader_after(20), leader, "seed {seed}");
+        let voter = hosts.start(2, 0);
+        assert_eq!(hosts.leader_after(20), leader, "seed {seed}");
+        hosts.world.partition(&[idle, follower, voter]);
+        let queue = Queue::new(0);
+        let filter = Filter { kinds: kind::WARNING, ..Filter::default() };
+        let now = hosts.world.now;
+        hosts.world.nodes[leader].store.subscribe(now, filter, &queue, 1 << 32, 0).unwrap();
+        hosts.world.run(25 * SECOND);
+        let events = queue.take(0, Some(Duration::ZERO), &|| hosts.world.now).unwrap();
+        for name in [NAME, "other"] {
+            let start = format!("election {name:?} has had no leader");
+            let mut texts = events.iter().filter_map(|event| event.text.as_deref());
+            let text = texts.find(|text| text.starts_with(&start)).expect(name);
+            assert!(text.contains("seed hosts, and 10.9.0.1, 10.9.0.3 may"), "seed {seed}: {text}");
+        }
     }
 }
 

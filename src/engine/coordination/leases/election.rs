@@ -15,6 +15,7 @@ use super::vote::Vote;
 use super::voter::Voter;
 use crate::engine::context::Context;
 use crate::engine::membership::local;
+use crate::engine::telemetry::warnings::WARNING_INTERVAL;
 use crate::error::{Error, Result, Status, shown};
 use crate::model::keys::voter_key;
 use crate::model::{LeaderOptions, LifeId, NodeState, VotersVersion};
@@ -53,6 +54,8 @@ pub(super) struct Election {
     saved_version: Option<VotersVersion>,
     /// Since when this candidate knows no leader, not counting the time between its candidacies.
     vacant_since: Option<Time>,
+    /// Earliest time of the next warning. One vacant election must not hide that of another.
+    warn_at: Time,
 }
 
 /// What this node tells the other candidates about its state directory.
@@ -81,6 +84,7 @@ impl Election {
             published: None,
             saved_version: None,
             vacant_since: None,
+            warn_at: Time::default(),
         }
     }
 
@@ -350,8 +354,10 @@ impl Election {
         } else if let Some(office) = office {
             let vacancy = now.since(*self.vacant_since.get_or_insert(now));
             if vacancy > self.voter.peers.lease_max().max(office.options.lease) * VACANCY_LEASES
-                && cx.warnings.allow(cx.now, "no_leader")
+                && self.warn_at <= now
+                && cx.warnings.allow_vacancy(cx.now)
             {
+                self.warn_at = now + WARNING_INTERVAL;
                 let text = format!(
                     "election {} has had no leader for {} s, and this node cannot lead: {}",
                     shown(&self.voter.field.name),

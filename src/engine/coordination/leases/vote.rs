@@ -378,7 +378,20 @@ impl Vote {
         }
     }
 
+    /// Whether this node has the votes, and only silent seed hosts keep it from leading.
+    fn lacks_only_seed_hosts(&self, cx: &Context, voter: &Voter) -> bool {
+        let mut evidence = self.evidence(cx, voter);
+        let is_present = |life| life == cx.me() || voter.peers.is_present(life);
+        std::mem::take(&mut evidence.bars_majority)
+            && voter.machine.could_win(&evidence, is_present)
+    }
+
     fn explain_auto(&self, cx: &Context, voter: &Voter) -> String {
+        if self.lacks_only_seed_hosts(cx, voter)
+            && let Some(doubt) = voter.doubt_of_recovery(cx)
+        {
+            return doubt.explain();
+        }
         let voters = voter.machine.voters();
         let unreachable: Vec<String> = (voter.peers.unreachable(voters))
             .map(|(life, peer)| match &peer.identity {
