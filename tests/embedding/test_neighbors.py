@@ -13,6 +13,10 @@ from support.checkout import INCLUDE, LINK, RELEASE, ROOT
 pytestmark = pytest.mark.slow
 
 PROGRAMS = Path(__file__).with_name("programs")
+needs_libpython = pytest.mark.skipif(
+    not any(Path(sysconfig.get_config_var("LIBDIR")).glob("libpython3.*.so*")),
+    reason="this Python has no shared libpython; use one that was built with --enable-shared",
+)
 
 
 def run(command, folder, **variables):
@@ -46,6 +50,7 @@ def test_panics_are_still_caught_in_an_archive_with_hidden_symbols(tmp_path):
         run(f"cc main.c {order} -pthread -ldl -lm && ./a.out", tmp_path)
 
 
+@needs_libpython
 def test_embedded_python_with_its_own_copy_leaves_the_node_of_its_host_alone(tmp_path):
     config = sysconfig.get_config_vars()
     python = f"-L{config['LIBDIR']} -Wl,-rpath,{config['LIBDIR']}"
@@ -56,6 +61,7 @@ def test_embedded_python_with_its_own_copy_leaves_the_node_of_its_host_alone(tmp
     assert output.splitlines() == ["the script has 0", "the host has 1"]
 
 
+@needs_libpython
 def test_pyinstaller_bundles_the_library(tmp_path):
     run(f"{sys.executable} -m hatchling build -t wheel -d {tmp_path}", ROOT / "bindings/python")
     run(f"{sys.executable} -m zipfile -e *.whl site", tmp_path)
