@@ -38,7 +38,7 @@ static void step(void) {
         && __atomic_add_fetch(&calls, 1, __ATOMIC_SEQ_CST) == atoi(getenv("KILL_AT")))
         kill(getpid(), SIGKILL);
 }
-#define REAL(name) ((int (*)())dlsym(RTLD_NEXT, #name))
+#define REAL(name) ((typeof(name) *)dlsym(RTLD_NEXT, #name))
 int open64(const char *path, int flags, ...) {
     if (flags & (O_WRONLY | O_RDWR)) step();
     return REAL(open64)(path, flags, 0600);
