@@ -2,6 +2,7 @@
 import cluster from "node:cluster";
 import { once } from "node:events";
 import { createServer } from "node:http";
+import { Server } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Node } from "cluster-gossip";
 
@@ -46,7 +47,9 @@ const server = createServer(async (request, response) => {
 
 async function shutDown() {
   // The HTTP server first, because its requests need the node.
-  await new Promise((resolve) => server.close(resolve));
+  // Its own close() would reset a new connection whose request is still on its way.
+  setInterval(() => server.closeIdleConnections(), 1000);
+  await new Promise((resolve) => Server.prototype.close.call(server, resolve));
   await node.close();
   // The primary may have passed on one more connection, which would hang if this worker exited.
   if (cluster.worker?.isConnected()) await once(cluster.worker.disconnect(), "disconnect");
