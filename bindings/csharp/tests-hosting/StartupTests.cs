@@ -76,12 +76,19 @@ namespace ClusterGossip.Tests
 
         public async Task WaitingForTheOtherStopBlocksNoThread()
         {
+            TaskCompletionSource entered = new(TaskCreationOptions.RunContinuationsAsynchronously);
             TaskCompletionSource release = new();
-            Hook hook = new() { Stop = () => release.Task };
+            Hook hook = new();
+            hook.Stop = () =>
+            {
+                entered.SetResult();
+                return release.Task;
+            };
             using IHost host = Build("", app => app.Services.AddSingleton<IHostedService>(hook));
             Node node = NodeOf(host);
             await host.StartAsync();
             Task slow = host.StopAsync();
+            await InTime(entered.Task);
             hook.Stop = () => Task.CompletedTask;
             Task fast = host.StopAsync();
             Check.True(!fast.IsCompleted, "the second call waits asynchronously");
