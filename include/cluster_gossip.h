@@ -2125,8 +2125,10 @@ gossip_status gossip_term_slot(gossip_watch job, int64_t *slot_ms);
 #define GOSSIP_SERVICE_NO_PROBE 2
 // The time to wait between one gossip_service_report and the next check.
 #define GOSSIP_CHECK_INTERVAL_MS 2000
-// The time after which to cancel a health check, if you can, and report it as failed.
+// The time after which a health check has failed. Cancel it then, if you can.
 #define GOSSIP_CHECK_TIMEOUT_MS 5000
+// Flag of gossip_withdraw_on_signals: SIGINT also withdraws the node.
+#define GOSSIP_SIGNALS_INTERRUPT 1
 
 // Publishes an endpoint under a service name of 1 to 200 bytes, for as long as it is healthy.
 //
@@ -2149,11 +2151,20 @@ gossip_status gossip_service_register(gossip_node node,
                                       char *errbuf,
                                       size_t errbuf_len);
 
+// Reads the milliseconds until the next health check is due, after which you call this again.
+//
+// If *wait_ms is 0, start the check now, and pass its result to gossip_service_report. A check
+// that takes longer than GOSSIP_CHECK_TIMEOUT_MS has failed, whatever it returns. Call this from
+// the thread or event loop whose hang you want to detect.
+//
+// Any status other than GOSSIP_OK means that the endpoint is withdrawn for good: stop checking.
+gossip_status gossip_service_next_check(gossip_watch service, int32_t *wait_ms);
+
 // Reports the result of a health check: an empty error for a success.
 //
-// Report immediately after registering, and then every GOSSIP_CHECK_INTERVAL_MS, from the thread
-// or event loop whose hang you want to detect. The endpoint is withdrawn while there has been no
-// success for 10 s.
+// Report after each check of gossip_service_next_check, or else every GOSSIP_CHECK_INTERVAL_MS.
+// The endpoint is withdrawn while there has been no success for 10 s, but never for a single
+// failure.
 //
 // Any status other than GOSSIP_OK means that the endpoint is withdrawn for good: stop checking.
 gossip_status gossip_service_report(gossip_watch service, const void *error, size_t error_len);
@@ -2168,6 +2179,15 @@ gossip_status gossip_service_withdraw(gossip_watch service);
 // them, which starts the time in which their work must return. The node stays a member until
 // gossip_leave. Any thread may call it again, and waits for the same moment.
 gossip_status gossip_withdraw(gossip_node node);
+
+// Makes the library call gossip_withdraw at SIGTERM, before your signal handler runs.
+//
+// It wraps the handler that is installed now or later, and keeps its flags. After the withdrawal,
+// it restores the handler and sends the signal again. The default action, an ignored signal, a
+// handler with SA_RESETHAND and sigwait do not change. Does nothing on Windows.
+//
+// flags: GOSSIP_SIGNALS_INTERRUPT or 0. GOSSIP_ERR_NO_RESOURCES if no thread can start.
+gossip_status gossip_withdraw_on_signals(gossip_node node, uint32_t flags);
 
 // Reads the next of a service's endpoints, in turn. Never waits for the network. Free *out with
 // gossip_bytes_free.

@@ -226,12 +226,16 @@ package clustergossip
 // #cgo nocallback shim_term_slot
 // #cgo noescape shim_service_register
 // #cgo nocallback shim_service_register
+// #cgo noescape shim_service_next_check
+// #cgo nocallback shim_service_next_check
 // #cgo noescape shim_service_report
 // #cgo nocallback shim_service_report
 // #cgo noescape shim_service_withdraw
 // #cgo nocallback shim_service_withdraw
 // #cgo noescape shim_withdraw
 // #cgo nocallback shim_withdraw
+// #cgo noescape shim_withdraw_on_signals
+// #cgo nocallback shim_withdraw_on_signals
 // #cgo noescape shim_service_pick
 // #cgo nocallback shim_service_pick
 // #cgo noescape shim_service_endpoints
@@ -1095,6 +1099,13 @@ func gossip_service_register(node nodeID, name string, endpoint string,
 	return watchID(out.id), failure(&result)
 }
 
+// Reads the milliseconds until the next health check is due, after which you call this again.
+func gossip_service_next_check(service watchID) (int32, error) {
+	var waitMS C.int32_t
+	result := C.shim_service_next_check(service.c(), &waitMS)
+	return int32(waitMS), failure(&result)
+}
+
 // Reports the result of a health check: an empty error for a success.
 func gossip_service_report(service watchID, error []byte) error {
 	result := C.shim_service_report(service.c(), byteChars(error), C.size_t(len(error)))
@@ -1110,6 +1121,12 @@ func gossip_service_withdraw(service watchID) error {
 // Begins an orderly shutdown.
 func gossip_withdraw(node nodeID) error {
 	result := C.shim_withdraw(node.c())
+	return failure(&result)
+}
+
+// Makes the library call gossip_withdraw at SIGTERM, before your signal handler runs.
+func gossip_withdraw_on_signals(node nodeID, flags uint32) error {
+	result := C.shim_withdraw_on_signals(node.c(), C.uint32_t(flags))
 	return failure(&result)
 }
 

@@ -260,8 +260,11 @@ const serviceNoProbe = C.GOSSIP_SERVICE_NO_PROBE
 // The time to wait between one gossip_service_report and the next check.
 const checkIntervalMS = C.GOSSIP_CHECK_INTERVAL_MS
 
-// The time after which to cancel a health check, if you can, and report it as failed.
+// The time after which a health check has failed. Cancel it then, if you can.
 const checkTimeoutMS = C.GOSSIP_CHECK_TIMEOUT_MS
+
+// Flag of gossip_withdraw_on_signals: SIGINT also withdraws the node.
+const signalsInterrupt = C.GOSSIP_SIGNALS_INTERRUPT
 
 // Flag of gossip_share and gossip_share_plain: writes a default, which loses to every real write or
 // deletion of the key, earlier or later. Does nothing if the key has a value or was deleted. A node

@@ -10,11 +10,6 @@ import (
 	"time"
 )
 
-const (
-	checkInterval = checkIntervalMS * time.Millisecond
-	checkTimeout  = checkTimeoutMS * time.Millisecond
-)
-
 // ServiceOption is an option of [Node.RegisterService]: [Check] or [NoProbe].
 type ServiceOption struct {
 	flags uint32
@@ -23,7 +18,7 @@ type ServiceOption struct {
 
 // Check sets the endpoint's health check, such as db.PingContext. It runs every 2 s on a goroutine
 // of its own, and its context is done after 5 s. An error, a panic or a timeout is a failure. The
-// endpoint is withdrawn while there has been no success for 10 s.
+// endpoint is withdrawn while there has been no success for 10 s, but never for a single failure.
 //
 // Without a check, a program that hangs stays in service discovery.
 func Check(check func(ctx context.Context) error) ServiceOption {
@@ -75,8 +70,10 @@ func (n *Node) RegisterService(name, endpoint string,
 		defer close(registration.done)
 		defer id.free()
 		if all.check != nil {
-			runChecks(ctx, id, all.check)
-			stop()
+			go func() {
+				defer stop()
+				runChecks(ctx, id, all.check)
+			}()
 		}
 		<-ctx.Done()
 		// This fails only if the node is closed, and then it has no endpoints.
@@ -104,25 +101,25 @@ func (r *Registration) Close() error {
 // runChecks reports the endpoint's health until ctx is done or the endpoint is withdrawn.
 func runChecks(ctx context.Context, id watchID, check func(context.Context) error) {
 	for ctx.Err() == nil {
-		failure, returned := runCheck(ctx, check)
-		if ctx.Err() != nil || gossip_service_report(id, []byte(failure)) != nil {
+		waitMS, err := gossip_service_next_check(id)
+		if err != nil {
 			return
 		}
-		// A check that ignores its context delays the next check, so that they do not pile up.
-		select {
-		case <-returned:
-		case <-ctx.Done():
-		}
-		select {
-		case <-time.After(checkInterval):
-		case <-ctx.Done():
+		if waitMS > 0 {
+			select {
+			case <-time.After(time.Duration(waitMS) * time.Millisecond):
+			case <-ctx.Done():
+			}
+		} else if failure := runCheck(ctx, check); ctx.Err() == nil {
+			// If this fails, so does the next call above.
+			_ = gossip_service_report(id, []byte(failure))
 		}
 	}
 }
 
-// runCheck returns why a check has failed, or "", and a channel that is closed once it has ended.
-func runCheck(ctx context.Context, check func(context.Context) error) (string, <-chan struct{}) {
-	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
+// runCheck returns why a check has failed, or "".
+func runCheck(ctx context.Context, check func(context.Context) error) string {
+	ctx, cancel := context.WithTimeout(ctx, checkTimeoutMS*time.Millisecond)
 	defer cancel()
 	failure, returned := "the check has called runtime.Goexit", make(chan struct{})
 	go func() {
@@ -132,12 +129,8 @@ func runCheck(ctx context.Context, check func(context.Context) error) (string, <
 			return check(ctx)
 		}())
 	}()
-	select {
-	case <-returned:
-		return failure, returned
-	case <-ctx.Done():
-		return fmt.Sprintf("the check did not return within %v", checkTimeout), returned
-	}
+	<-returned
+	return failure
 }
 
 // failureText is empty only for nil, because the library takes an empty text for a success.

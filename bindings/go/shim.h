@@ -1391,6 +1391,16 @@ static inline shim_result shim_service_register(gossip_node node, const char *na
     return result;
 }
 
+static inline shim_result shim_service_next_check(gossip_watch service, int32_t *wait_ms)
+{
+    shim_result result = {0};
+    if (result.status == GOSSIP_OK) {
+        result.status = gossip_service_next_check(service, wait_ms);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
+    return result;
+}
+
 static inline shim_result shim_service_report(gossip_watch service, const char *error,
     size_t error_len)
 {
@@ -1417,6 +1427,16 @@ static inline shim_result shim_withdraw(gossip_node node)
     shim_result result = {0};
     if (result.status == GOSSIP_OK) {
         result.status = gossip_withdraw(node);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
+    return result;
+}
+
+static inline shim_result shim_withdraw_on_signals(gossip_node node, uint32_t flags)
+{
+    shim_result result = {0};
+    if (result.status == GOSSIP_OK) {
+        result.status = gossip_withdraw_on_signals(node, flags);
         if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
     }
     return result;

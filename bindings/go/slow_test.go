@@ -28,7 +28,7 @@ func TestHungCheckTimesOutAndDoesNotPileUp(t *testing.T) {
 		return nil
 	}))
 	must(t, err)
-	untilReason(t, node, "web", "did not return within 5s")
+	untilReason(t, node, "web", "has not returned within 5 s")
 	time.Sleep(3 * time.Second) // More than the pause between checks.
 	if calls.Load() != 1 {
 		t.Error("checks pile up:", calls.Load())

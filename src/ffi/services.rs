@@ -21,8 +21,10 @@ pub const GOSSIP_SERVICE_CHECKED: u32 = 1;
 pub const GOSSIP_SERVICE_NO_PROBE: u32 = 2;
 /// The time to wait between one gossip_service_report and the next check.
 pub const GOSSIP_CHECK_INTERVAL_MS: i32 = 2000;
-/// The time after which to cancel a health check, if you can, and report it as failed.
+/// The time after which a health check has failed. Cancel it then, if you can.
 pub const GOSSIP_CHECK_TIMEOUT_MS: i32 = 5000;
+/// Flag of gossip_withdraw_on_signals: SIGINT also withdraws the node.
+pub const GOSSIP_SIGNALS_INTERRUPT: u32 = 1;
 
 const _: () = assert!(GOSSIP_CHECK_INTERVAL_MS as u128 == CHECK_INTERVAL.as_millis());
 const _: () = assert!(GOSSIP_CHECK_TIMEOUT_MS as u128 == CHECK_TIMEOUT.as_millis());
@@ -70,11 +72,33 @@ pub unsafe extern "C" fn gossip_service_register(
     }
 }
 
+/// Reads the milliseconds until the next health check is due, after which you call this again.
+///
+/// If *wait_ms is 0, start the check now, and pass its result to gossip_service_report. A check
+/// that takes longer than GOSSIP_CHECK_TIMEOUT_MS has failed, whatever it returns. Call this from
+/// the thread or event loop whose hang you want to detect.
+///
+/// Any status other than GOSSIP_OK means that the endpoint is withdrawn for good: stop checking.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn gossip_service_next_check(
+    service: gossip_watch,
+    wait_ms: *mut i32,
+) -> gossip_status {
+    guard(|| {
+        // SAFETY: the caller passes a place for the result.
+        let place = unsafe { out(wait_ms) }?;
+        let (object, node) = find(service)?;
+        let wait = node.node.next_check(object.watch.registration()?)?;
+        place.put(wait.as_nanos().div_ceil(1_000_000) as i32);
+        Ok(())
+    })
+}
+
 /// Reports the result of a health check: an empty error for a success.
 ///
-/// Report immediately after registering, and then every GOSSIP_CHECK_INTERVAL_MS, from the thread
-/// or event loop whose hang you want to detect. The endpoint is withdrawn while there has been no
-/// success for 10 s.
+/// Report after each check of gossip_service_next_check, or else every GOSSIP_CHECK_INTERVAL_MS.
+/// The endpoint is withdrawn while there has been no success for 10 s, but never for a single
+/// failure.
 ///
 /// Any status other than GOSSIP_OK means that the endpoint is withdrawn for good: stop checking.
 #[unsafe(no_mangle)]
@@ -110,6 +134,21 @@ pub extern "C" fn gossip_service_withdraw(service: gossip_watch) -> gossip_statu
 #[unsafe(no_mangle)]
 pub extern "C" fn gossip_withdraw(node: gossip_node) -> gossip_status {
     guard(|| handle::get::<NodeObject>(node.id)?.node.withdraw())
+}
+
+/// Makes the library call gossip_withdraw at SIGTERM, before your signal handler runs.
+///
+/// It wraps the handler that is installed now or later, and keeps its flags. After the withdrawal,
+/// it restores the handler and sends the signal again. The default action, an ignored signal, a
+/// handler with SA_RESETHAND and sigwait do not change. Does nothing on Windows.
+///
+/// flags: GOSSIP_SIGNALS_INTERRUPT or 0. GOSSIP_ERR_NO_RESOURCES if no thread can start.
+#[unsafe(no_mangle)]
+pub extern "C" fn gossip_withdraw_on_signals(node: gossip_node, flags: u32) -> gossip_status {
+    guard(|| {
+        let flags = input::flags(flags, GOSSIP_SIGNALS_INTERRUPT)?;
+        handle::get::<NodeObject>(node.id)?.node.withdraw_on_signals(flags != 0)
+    })
 }
 
 /// Reads the next of a service's endpoints, in turn. Never waits for the network. Free *out with

@@ -110,6 +110,7 @@ static inline void never_called(void *user, const gossip_event *event) { (void)u
     X(gossip_service_endpoints,                                                                    \
       OUT_POINTER(gossip_table, gossip_table_free, gossip_service_endpoints(it, "s", 1, &out)))    \
     X(gossip_withdraw, return gossip_withdraw(it))                                                 \
+    X(gossip_withdraw_on_signals, return gossip_withdraw_on_signals(it, 0))                        \
     X(gossip_stop_jobs, return gossip_stop_jobs(it, 0))                                            \
     X(gossip_leader,                                                                               \
       OUT_POINTER(gossip_members, gossip_members_free, gossip_leader(it, "n", 1, &out)))           \
@@ -158,6 +159,8 @@ static inline gossip_status notify_with_new(gossip_queue it, int is_source) {
 /* The calls of services and schedules. */
 #define WATCH_CALLS(X)                                                   \
     X(gossip_term_slot, OUT_NUMBER(int64_t, gossip_term_slot(it, &out))) \
+    X(gossip_service_next_check,                                         \
+      OUT_NUMBER(int32_t, gossip_service_next_check(it, &out)))          \
     X(gossip_service_report, return gossip_service_report(it, "", 0))    \
     X(gossip_service_withdraw, return gossip_service_withdraw(it))
 

@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include <atomic>
+#include <csignal>
 #include <thread>
 
 #include "jobs.h"
@@ -134,6 +135,53 @@ TEST(forked_child_destroys_registration_and_job_without_waiting) {
     CHECK(waitpid(child, &status, 0) == child && status == 0 && is_published(node));
 }
 
+std::atomic<int> first_calls{0}, later_calls{0};
+struct sigaction replaced_action;
+
+void first_handler(int) { ++first_calls; }
+
+/// Also calls the handler that it has replaced, as libraries for signals do.
+void later_handler(int number, siginfo_t *, void *) {
+    ++later_calls;
+    replaced_action.sa_handler(number);
+}
+
+struct sigaction action_of(int number) {
+    struct sigaction action {};
+    sigaction(number, nullptr, &action);
+    return action;
+}
+
+TEST(handlers_get_sigterm_once_and_after_the_withdrawal) {
+    auto node = join();
+    CHECK(action_of(SIGTERM).sa_handler == SIG_DFL);
+    struct sigaction action {};
+    action.sa_handler = first_handler;
+    sigaction(SIGTERM, &action, nullptr);
+    const auto web = node.try_register_service("web", "x");
+    CHECK(is_published(node) && action_of(SIGTERM).sa_handler != first_handler);
+
+    // A forked child has no thread that could release the signal.
+    const pid_t child = fork();
+    if (child == 0) {
+        if (std::raise(SIGTERM) == 0 && first_calls == 1) execlp("true", "true", nullptr);
+        _exit(1);
+    }
+    int status = -1;
+    CHECK(waitpid(child, &status, 0) == child && status == 0 && is_published(node));
+
+    action.sa_sigaction = later_handler;
+    action.sa_flags = SA_SIGINFO | SA_RESTART;
+    sigaction(SIGTERM, &action, &replaced_action);
+    CHECK_SOON(action_of(SIGTERM).sa_sigaction != later_handler);
+    CHECK((action_of(SIGTERM).sa_flags & action.sa_flags) == action.sa_flags);
+    CHECK(std::raise(SIGTERM) == 0);
+    CHECK_SOON(first_calls > 0);
+    CHECK(!is_published(node) && first_calls == 1 && later_calls == 1);
+    CHECK(action_of(SIGTERM).sa_sigaction == later_handler);
+    CHECK(std::signal(SIGTERM, SIG_DFL) != SIG_ERR);
+}
+
 TEST(schedule_refuses_bad_arguments_at_the_call) {
     auto node = join();
     const auto work = [](const cg::scheduled_run &) {};
@@ -240,6 +288,7 @@ int main() {
     RUN(service_is_found_while_its_registration_exists);
     RUN(registration_reports_failures_and_waits_for_its_check);
     RUN(forked_child_destroys_registration_and_job_without_waiting);
+    RUN(handlers_get_sigterm_once_and_after_the_withdrawal);
     RUN(schedule_refuses_bad_arguments_at_the_call);
     RUN(failed_run_is_reported_and_the_destructor_waits_for_a_run);
 #if CLUSTER_GOSSIP_EXCEPTIONS

@@ -227,6 +227,7 @@ fn header_constants_match_library() {
     put("GOSSIP_SERVICE_CHECKED", ffi::services::GOSSIP_SERVICE_CHECKED.into());
     put("GOSSIP_SERVICE_NO_PROBE", ffi::services::GOSSIP_SERVICE_NO_PROBE.into());
     put("GOSSIP_CHECK_INTERVAL_MS", ffi::services::GOSSIP_CHECK_INTERVAL_MS.into());
+    put("GOSSIP_SIGNALS_INTERRUPT", ffi::services::GOSSIP_SIGNALS_INTERRUPT.into());
     put("GOSSIP_CHECK_TIMEOUT_MS", ffi::services::GOSSIP_CHECK_TIMEOUT_MS.into());
     put("GOSSIP_READER_PLAIN", ffi::queue::GOSSIP_READER_PLAIN.into());
     put("GOSSIP_READER_TRACKED", ffi::queue::GOSSIP_READER_TRACKED.into());

@@ -1148,6 +1148,15 @@ gossip_service_register(gossip_node node, std::string_view name, std::string_vie
     return c_out;
 }
 
+/// Reads the milliseconds until the next health check is due, after which you call this again.
+inline result<std::int32_t>
+gossip_service_next_check(gossip_watch service) {
+    std::int32_t c_wait_ms{};
+    const auto status = CLUSTER_GOSSIP_C(gossip_service_next_check)(service, &c_wait_ms);
+    if (status != GOSSIP_OK) return last_error(status);
+    return c_wait_ms;
+}
+
 /// Reports the result of a health check: an empty error for a success.
 inline result<void>
 gossip_service_report(gossip_watch service, bytes_view error) {
@@ -1169,6 +1178,14 @@ gossip_service_withdraw(gossip_watch service) {
 inline result<void>
 gossip_withdraw(gossip_node node) {
     const auto status = CLUSTER_GOSSIP_C(gossip_withdraw)(node);
+    if (status != GOSSIP_OK) return last_error(status);
+    return {};
+}
+
+/// Makes the library call gossip_withdraw at SIGTERM, before your signal handler runs.
+inline result<void>
+gossip_withdraw_on_signals(gossip_node node, std::uint32_t flags) {
+    const auto status = CLUSTER_GOSSIP_C(gossip_withdraw_on_signals)(node, flags);
     if (status != GOSSIP_OK) return last_error(status);
     return {};
 }

@@ -188,9 +188,11 @@
     X(gossip_watch_schedule) \
     X(gossip_term_slot) \
     X(gossip_service_register) \
+    X(gossip_service_next_check) \
     X(gossip_service_report) \
     X(gossip_service_withdraw) \
     X(gossip_withdraw) \
+    X(gossip_withdraw_on_signals) \
     X(gossip_service_pick) \
     X(gossip_service_endpoints) \
     X(gossip_share) \

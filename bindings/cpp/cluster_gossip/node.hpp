@@ -40,7 +40,8 @@ public:
 
     /// Opens a node for a service, and waits until it is synced with the named cluster. The node
     /// reads the CLUSTER_GOSSIP_* variables and then the overrides. It prints its warnings
-    /// to standard error. GOSSIP_ERR_TIMEOUT says why it is not synced after 15 s.
+    /// to standard error. GOSSIP_ERR_TIMEOUT says why it is not synced after 15 s. If the program
+    /// has a handler for SIGTERM, it gets the signal after try_withdraw.
     static result<node> try_join(std::string_view cluster,
                                  const std::vector<name_and_value> &overrides = {}) {
         const auto settings = join_settings(cluster, overrides);
@@ -52,6 +53,8 @@ public:
         });
         if (!log) return log.error();
         log->detach();
+        const auto delayed = detail::c::gossip_withdraw_on_signals(opened->raw(), 0);
+        if (!delayed) return delayed.error();
         std::string why;
         const auto synced =
             detail::c::gossip_wait_synced(opened->raw(), milliseconds(GOSSIP_JOIN_TIMEOUT_MS), &why);

@@ -33,9 +33,12 @@ private:
     }
 
     static void run(const std::shared_ptr<detail::watch> &of, const health_check &check) {
-        while (detail::c::gossip_service_report(of->get(), bytes_view(failure_of(check))) &&
-               gossip_watch_wait(of->get(), 0, GOSSIP_CHECK_INTERVAL_MS, nullptr, nullptr, 0) ==
-                   GOSSIP_ERR_TIMEOUT) {
+        // These calls fail once the endpoint is withdrawn.
+        while (const auto wait_ms = detail::c::gossip_service_next_check(of->get())) {
+            if (*wait_ms > 0)
+                gossip_watch_wait(of->get(), 0, *wait_ms, nullptr, nullptr, 0);
+            else if (!detail::c::gossip_service_report(of->get(), bytes_view(failure_of(check))))
+                return;
         }
     }
 
@@ -89,9 +92,9 @@ public:
     /// exists. The endpoint is a URL, "host:port" or any other line of text. An empty host, as in
     /// "http://:8080", stands for this node's address.
     ///
-    /// `check` runs every 2 s on a thread of its own, and cannot be canceled. The endpoint is
-    /// withdrawn while there has been no success for 10 s. Without a check, a program that hangs
-    /// stays in service discovery.
+    /// `check` runs every 2 s on a thread of its own, and fails if it takes more than 5 s. The
+    /// endpoint is withdrawn while there has been no success for 10 s, but never for a single
+    /// failure. Without a check, a program that hangs stays in service discovery.
     result<registration> try_register_service(std::string_view name, std::string_view endpoint,
                                               health_check check = nullptr,
                                               service_options how = {}) {

@@ -10,7 +10,7 @@ namespace ClusterGossip
         /// <summary>
         /// The health check, which runs on the thread pool every 2 s. It fails if it returns false,
         /// throws, or takes more than 5 s, which cancels its token. The endpoint is withdrawn while
-        /// no call has succeeded for 10 s.
+        /// no call has succeeded for 10 s, but never for a single failure.
         /// </summary>
         public Func<CancellationToken, Task<bool>>? Check { get; set; }
 

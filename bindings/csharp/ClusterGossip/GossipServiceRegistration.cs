@@ -18,7 +18,6 @@ namespace ClusterGossip
         private readonly Watch watch;
         private readonly Func<CancellationToken, Task<bool>>? check;
         private readonly Lazy<Task> closing;
-        private Task? latestCheck;
 
         internal GossipServiceRegistration(Watch watch, Func<CancellationToken, Task<bool>>? check,
             CancellationToken leaving)
@@ -27,10 +26,6 @@ namespace ClusterGossip
             closing = new Lazy<Task>(() => Background.Block(Withdraw));
             _ = Background.Loop("a service's health checks", () => ReportAsync(leaving));
         }
-
-        private static string TooSlow =>
-            FormattableString.Invariant(
-                $"the check has not returned within {Constants.CheckTimeoutMs} ms");
 
         /// <summary>
         /// Withdraws the endpoint, and waits up to 1 s until clients have stopped using it. Close
@@ -56,47 +51,36 @@ namespace ClusterGossip
 
         private async Task ReportAsync(CancellationToken leaving)
         {
-            using CancellationTokenRegistration link = leaving.Register(stop.Cancel);
-            while (!stop.IsCancellationRequested)
+            // The endpoint must not wait for a check that ignores its token.
+            using CancellationTokenRegistration link = leaving.Register(() => _ = CloseAsync());
+            // Every error means that the endpoint is withdrawn for good.
+            while (TryCalls.gossip_service_next_check(watch.Id, out int waitMs) == 0)
             {
-                byte[] failure = Encoding.UTF8.GetBytes(await CheckAsync().ConfigureAwait(false));
-                // Every error means that the endpoint is withdrawn for good.
-                if (stop.IsCancellationRequested
-                    || TryCalls.gossip_service_report(watch.Id, failure) != 0)
+                if (waitMs > 0)
                 {
-                    break;
+                    // WhenAny does not throw if the delay is canceled.
+                    await Task.WhenAny(Task.Delay(waitMs, stop.Token)).ConfigureAwait(false);
+                    continue;
                 }
-                // WhenAny does not throw if the delay is canceled.
-                await Task.WhenAny(Task.Delay(Constants.CheckIntervalMs, stop.Token))
-                    .ConfigureAwait(false);
+                string failure = check == null ? "" : await CheckAsync(check).ConfigureAwait(false);
+                _ = TryCalls.gossip_service_report(watch.Id, Encoding.UTF8.GetBytes(failure));
             }
             await CloseAsync().ConfigureAwait(false);
         }
 
         /// <summary>Returns the reason for a failure, or an empty string for a success.</summary>
-        private async Task<string> CheckAsync()
+        private async Task<string> CheckAsync(Func<CancellationToken, Task<bool>> call)
         {
-            if (check == null)
-            {
-                return string.Empty;
-            }
-            // A check may ignore its token, and further calls would pile up behind it.
-            if (latestCheck?.IsCompleted == false)
-            {
-                return TooSlow;
-            }
-            // Never disposed of, because an abandoned check may still use the token.
+            // Never disposed of, because its cancellation may still be running.
             CancellationTokenSource cancel = new CancellationTokenSource();
-            Task<string> running = Task.Run(() => FailureAsync(check, cancel.Token));
-            latestCheck = running;
+            Task<string> running = Task.Run(() => FailureAsync(call, cancel.Token));
             Task timeout = Task.Delay(Constants.CheckTimeoutMs, stop.Token);
-            if (await Task.WhenAny(running, timeout).ConfigureAwait(false) == running)
+            if (await Task.WhenAny(running, timeout).ConfigureAwait(false) != running)
             {
-                return await running.ConfigureAwait(false);
+                // Cancellation runs the check's callbacks, which may block or throw.
+                _ = Background.Loop("the cancellation of a check", () => Task.Run(cancel.Cancel));
             }
-            // Cancellation runs the check's callbacks, which may block or throw.
-            _ = Background.Loop("the cancellation of a check", () => Task.Run(cancel.Cancel));
-            return TooSlow;
+            return await running.ConfigureAwait(false);
         }
 
         private static async Task<string> FailureAsync(

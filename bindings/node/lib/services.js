@@ -37,11 +37,12 @@ var __importDefault = (this && this.__importDefault) || function (mod) {
     return (mod && mod.__esModule) ? mod : { "default": mod };
 };
 Object.defineProperty(exports, "__esModule", { value: true });
-exports.Registration = exports.Service = void 0;
+exports.Registration = exports.withdrawnWhileAwaited = exports.Service = void 0;
 exports.registrationsOf = registrationsOf;
 exports.withdraw = withdraw;
 // Services: the library decides when an endpoint is published. This module only runs the checks.
 const node_timers_1 = __importDefault(require("node:timers"));
+const node_util_1 = require("node:util");
 const changes_1 = require("./changes");
 const convert_1 = require("./convert");
 const errors_1 = require("./errors");
@@ -49,7 +50,7 @@ const c = __importStar(require("./generated/calls"));
 const k = __importStar(require("./generated/constants"));
 const options_1 = require("./options");
 // Read now, because an application's tests may install fake timers later.
-const { setTimeout, clearTimeout } = node_timers_1.default;
+const { setTimeout, setInterval, clearTimeout } = node_timers_1.default;
 /** A client's view of a service. Its calls read local memory. */
 class Service {
     node;
@@ -71,6 +72,11 @@ class Service {
 exports.Service = Service;
 /** The registrations that have not ended, each with the handle of its node. */
 const registrations = new Map();
+/**
+ * @internal The nodes with an awaited registration that the library has withdrawn. It does so just
+ * before the signal reaches the event loop.
+ */
+exports.withdrawnWhileAwaited = new Set();
 /** @internal */
 function registrationsOf(node) {
     return [...registrations].filter(([, owner]) => owner === node).map(([it]) => it);
@@ -135,47 +141,44 @@ class Registration {
         this.timer = setTimeout(() => void this.checkOnce(), delay);
     }
     async checkOnce() {
-        const failure = this.check ? await this.runCheck(this.check) : "";
-        if (this.isEnding)
-            return;
-        clearTimeout(this.timer);
         try {
-            c.gossip_service_report(this.watch, Buffer.from(failure));
-            this.checkAfter(k.CHECK_INTERVAL_MS);
+            const wait = c.gossip_service_next_check(this.watch);
+            if (wait === 0) {
+                const failure = this.check ? await this.runCheck(this.check) : "";
+                c.gossip_service_report(this.watch, Buffer.from(failure));
+            }
+            if (!this.isEnding)
+                this.checkAfter(wait);
         }
         catch {
             // Every error means that the endpoint is withdrawn for good.
+            if (this.isEnding)
+                return;
+            if (this.isAwaited)
+                exports.withdrawnWhileAwaited.add(registrations.get(this));
             void this.close();
         }
     }
     /** Resolves to the reason for a failure, or to "" for a success. */
-    runCheck(check) {
-        const tooSlow = `the check has not returned within ${k.CHECK_TIMEOUT_MS} ms`;
-        // A check may ignore its signal, and further calls would pile up behind it.
-        if (this.runningCheck)
-            return Promise.resolve(tooSlow);
+    async runCheck(check) {
         const running = (this.runningCheck = new AbortController());
-        return new Promise((resolve) => {
-            this.timer = setTimeout(() => {
-                resolve(tooSlow);
-                running.abort(new DOMException(tooSlow, "TimeoutError"));
-            }, k.CHECK_TIMEOUT_MS);
-            void failureOf(check, running.signal).then((failure) => {
-                this.runningCheck = undefined;
-                resolve(failure);
-            });
-        });
+        const abort = () => running.abort(new DOMException("the check has timed out", "TimeoutError"));
+        // It repeats, so that a registration whose check hangs still keeps the process alive.
+        this.timer = setInterval(abort, k.CHECK_TIMEOUT_MS);
+        try {
+            const result = (await check({ signal: running.signal })) ?? true;
+            return result ? "" : `the check returned ${(0, node_util_1.inspect)(result)}`;
+        }
+        catch (error) {
+            return (0, convert_1.errorText)(error) || "the check failed";
+        }
+        finally {
+            clearTimeout(this.timer);
+            this.runningCheck = undefined;
+        }
     }
 }
 exports.Registration = Registration;
-async function failureOf(check, signal) {
-    try {
-        return (await check({ signal })) === false ? "the check returned false" : "";
-    }
-    catch (error) {
-        return (0, convert_1.errorText)(error) || "the check failed";
-    }
-}
 /** @internal Withdraws all endpoints, stops all jobs, and waits for the clients only. */
 async function withdraw(node) {
     // This takes effect now, even if the thread pool is busy.

@@ -1,5 +1,6 @@
 // Services: the library decides when an endpoint is published. This module only runs the checks.
 import timers from "node:timers";
+import { inspect } from "node:util";
 import { warn } from "./changes";
 import { callable, errorText } from "./convert";
 import { attempt, tolerate } from "./errors";
@@ -8,9 +9,12 @@ import * as k from "./generated/constants";
 import { checkOptions } from "./options";
 
 // Read now, because an application's tests may install fake timers later.
-const { setTimeout, clearTimeout } = timers;
+const { setTimeout, setInterval, clearTimeout } = timers;
 
-/** Fails by throwing, rejecting or returning `false`. `signal` aborts when its time is up. */
+/**
+ * Fails by throwing, rejecting, or returning a falsy value other than `undefined` or `null`. It
+ * also fails after 5 s, when `signal` aborts.
+ */
 export type HealthCheck = (context: { readonly signal: AbortSignal }) => unknown;
 
 export interface ServiceOptions {
@@ -41,6 +45,12 @@ export class Service {
 
 /** The registrations that have not ended, each with the handle of its node. */
 const registrations = new Map<Registration, number>();
+
+/**
+ * @internal The nodes with an awaited registration that the library has withdrawn. It does so just
+ * before the signal reaches the event loop.
+ */
+export const withdrawnWhileAwaited = new Set<number>();
 
 /** @internal */
 export function registrationsOf(node: number): Registration[] {
@@ -112,42 +122,36 @@ export class Registration {
   }
 
   private async checkOnce(): Promise<void> {
-    const failure = this.check ? await this.runCheck(this.check) : "";
-    if (this.isEnding) return;
-    clearTimeout(this.timer);
     try {
-      c.gossip_service_report(this.watch, Buffer.from(failure));
-      this.checkAfter(k.CHECK_INTERVAL_MS);
+      const wait = c.gossip_service_next_check(this.watch);
+      if (wait === 0) {
+        const failure = this.check ? await this.runCheck(this.check) : "";
+        c.gossip_service_report(this.watch, Buffer.from(failure));
+      }
+      if (!this.isEnding) this.checkAfter(wait);
     } catch {
       // Every error means that the endpoint is withdrawn for good.
+      if (this.isEnding) return;
+      if (this.isAwaited) withdrawnWhileAwaited.add(registrations.get(this)!);
       void this.close();
     }
   }
 
   /** Resolves to the reason for a failure, or to "" for a success. */
-  private runCheck(check: HealthCheck): Promise<string> {
-    const tooSlow = `the check has not returned within ${k.CHECK_TIMEOUT_MS} ms`;
-    // A check may ignore its signal, and further calls would pile up behind it.
-    if (this.runningCheck) return Promise.resolve(tooSlow);
+  private async runCheck(check: HealthCheck): Promise<string> {
     const running = (this.runningCheck = new AbortController());
-    return new Promise((resolve) => {
-      this.timer = setTimeout(() => {
-        resolve(tooSlow);
-        running.abort(new DOMException(tooSlow, "TimeoutError"));
-      }, k.CHECK_TIMEOUT_MS);
-      void failureOf(check, running.signal).then((failure) => {
-        this.runningCheck = undefined;
-        resolve(failure);
-      });
-    });
-  }
-}
-
-async function failureOf(check: HealthCheck, signal: AbortSignal): Promise<string> {
-  try {
-    return (await check({ signal })) === false ? "the check returned false" : "";
-  } catch (error) {
-    return errorText(error) || "the check failed";
+    const abort = () => running.abort(new DOMException("the check has timed out", "TimeoutError"));
+    // It repeats, so that a registration whose check hangs still keeps the process alive.
+    this.timer = setInterval(abort, k.CHECK_TIMEOUT_MS);
+    try {
+      const result = (await check({ signal: running.signal })) ?? true;
+      return result ? "" : `the check returned ${inspect(result)}`;
+    } catch (error) {
+      return errorText(error) || "the check failed";
+    } finally {
+      clearTimeout(this.timer);
+      this.runningCheck = undefined;
+    }
   }
 }
 

@@ -2,8 +2,10 @@
 import { constants } from "node:os";
 import { isMainThread } from "node:worker_threads";
 import { GossipError } from "./errors";
+import * as c from "./generated/calls";
+import * as k from "./generated/constants";
 import { closeHooks, leaveAtExit, type Node, openNodes } from "./node";
-import { registrationsOf, withdraw } from "./services";
+import { registrationsOf, withdraw, withdrawnWhileAwaited } from "./services";
 
 const SIGNALS = ["SIGTERM", "SIGINT", "SIGHUP"] as const;
 type Signal = NodeJS.Signals;
@@ -11,6 +13,14 @@ type Signal = NodeJS.Signals;
 // Time for a program's own cleanup after it has closed its nodes. The signal then ends the process,
 // because a forgotten socket or the channel of a cluster worker would keep it alive.
 const CLEANUP_MS = 5000;
+
+// Time for a program to close its servers and nodes. One silent client can keep a server open, and
+// the node must still leave within the 30 s that Kubernetes and ECS allow by default.
+const DRAIN_MS = 25_000;
+
+// One stop often sends several signals: a closed terminal sends SIGHUP twice. A signal that comes
+// later than this ends the process at once.
+const SAME_STOP_MS = 1000;
 
 /** The open nodes of `join`, each with a promise for its end. */
 const joined = new Map<Node, Promise<void>>();
@@ -21,7 +31,8 @@ const draining = new Set<Node>();
 
 let isInstalled = false;
 let leavesAlways = false;
-let isStopping = false;
+/** When the signal that ends the process arrived. */
+let stoppingSince: number | undefined;
 
 /**
  * Makes all nodes of this process leave before SIGTERM, SIGINT or SIGHUP kills it. The program keeps
@@ -47,6 +58,7 @@ export function withdrawOnSignals(node: Node): void {
   joined.set(node, closed);
   serving.add(node);
   install();
+  c.gossip_withdraw_on_signals(node.handle, k.SIGNALS_INTERRUPT);
 }
 
 function install(): void {
@@ -66,7 +78,7 @@ function update(event: string | symbol): void {
   // A program that listens for SIGHUP usually reloads or ignores it, and keeps serving.
   const isNeeded = hasOtherListeners(signal)
     ? serving.size > 0 && signal !== "SIGHUP"
-    : leavesAlways || isStopping || joined.size > 0;
+    : leavesAlways || stoppingSince !== undefined || joined.size > 0;
   const isListening = process.listeners(signal).includes(handle);
   if (isNeeded && !isListening) process.prependListener(signal, handle);
   if (!isNeeded && isListening) process.off(signal, handle);
@@ -77,16 +89,21 @@ const updateSoon = (event: string | symbol): void => process.nextTick(update, ev
 
 function handle(signal: Signal): void {
   for (const node of serving) {
-    if (registrationsOf(node.handle).some((it) => it.isAwaited)) draining.add(node);
+    const isAwaited = registrationsOf(node.handle).some((it) => it.isAwaited);
+    if (withdrawnWhileAwaited.delete(node.handle) || isAwaited) draining.add(node);
     // A node that has failed has nothing to withdraw.
     withdraw(node.handle).catch(() => {});
   }
   serving.clear();
   SIGNALS.forEach(update);
-  // One stop often sends several signals: a closed terminal sends SIGHUP twice.
-  if (isStopping || hasOtherListeners(signal)) return;
-  isStopping = true;
+  if (hasOtherListeners(signal)) return;
+  if (stoppingSince !== undefined) {
+    if (performance.now() - stoppingSince > SAME_STOP_MS) die(signal);
+    return;
+  }
+  stoppingSince = performance.now();
   if (draining.size === 0) return stop(signal);
+  setTimeout(stop, DRAIN_MS, signal).unref();
   const closed = [...draining].map((node) => joined.get(node)!);
   void Promise.all(closed).then(() => setTimeout(stop, CLEANUP_MS, signal).unref());
 }

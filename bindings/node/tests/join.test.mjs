@@ -97,8 +97,8 @@ test(
   async (t) => {
     const code = `const server = require("node:http").createServer(async (_, response) => {
       raise("SIGTERM");
-      await web.withdrawn;
       raise("SIGINT");
+      await web.withdrawn;
       await sleep(300);
       node.share("sale", true);
       response.setHeader("connection", "close").end(node.state);
@@ -118,11 +118,48 @@ test(
 );
 
 slowTest("the signal ends a program that stays alive after it has closed", options, async (t) => {
-  const code = `setInterval(() => raise("SIGTERM"), 100);
-    await node.registerService("web", "endpoint").withdrawn;
+  const code = `setInterval(() => {}, 100);
+    const { withdrawn } = node.registerService("web", "endpoint");
+    raise("SIGTERM");
+    await withdrawn;
     await node.close();
     console.log("closed");`;
   assert.deepEqual(await run(t, code), ["SIGTERM", "closed\n"]);
+});
+
+/** A program that never finishes its drain, as with a client that holds a silent connection. */
+const STUCK = `setInterval(() => {}, 100);
+  const { withdrawn } = node.registerService("web", "endpoint");
+  raise("SIGTERM");
+  await withdrawn;`;
+
+slowTest("a drain that never finishes is cut short", options, async (t) => {
+  const code = `${STUCK} await sleep(2000); console.log(node.state);`;
+  assert.deepEqual(await run(t, code), ["SIGTERM", "joined\n"]);
+});
+
+test("a check that notices the withdrawal first does not cut the drain", options, async (t) => {
+  const code = `const { withdrawn } = node.registerService("web", "endpoint");
+    raise("SIGTERM");
+    while (!node.getOwn("cluster:service/web").value.startsWith("stopping"));
+    await withdrawn;
+    await sleep(500);
+    console.log(node.state);
+    await node.close();`;
+  assert.deepEqual(await run(t, code), [0, "joined\n"]);
+});
+
+test("a second signal ends the drain", options, async (t) => {
+  const code = `${STUCK} setInterval(() => raise("SIGINT"), 100);`;
+  assert.deepEqual(await run(t, code), ["SIGINT", ""]);
+});
+
+test("a signal withdraws the endpoint while the event loop is blocked", options, async (t) => {
+  const code = `node.registerService("web", "endpoint");
+    while (!node.getOwn("service:web")) await sleep(10);
+    raise("SIGTERM");
+    while (node.getOwn("service:web"));`;
+  assert.deepEqual(await run(t, code), ["SIGTERM", ""]);
 });
 
 test("the program's own listener runs once, and decides about the end", options, async (t) => {

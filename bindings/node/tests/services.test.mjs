@@ -46,6 +46,7 @@ test("a check that throws, rejects or returns false keeps the endpoint unpublish
   const [node] = (await start(t)).nodes;
   const checks = {
     "returned false": async () => false,
+    "returned 0": () => 0,
     "no database": () => Promise.reject(new Error("no database")),
     "a bug": () => assert.fail("a bug"),
   };

@@ -16,7 +16,7 @@ posix = pytest.mark.skipif(sys.platform == "win32", reason="needs POSIX signals"
 @pytest.fixture
 def join(node, monkeypatch):
     """Joins the cluster of `node`, without changing the signal handlers of the test run."""
-    monkeypatch.setattr(_join._withdrawal, "withdraw_on_signals", lambda _: None)
+    monkeypatch.setattr(_join._termination, "withdraw_on_signals", lambda _: None)
     monkeypatch.setenv("CLUSTER_GOSSIP_SEEDS", node.address)
     name = node.setting("cluster")
     return lambda name=name, **more: cluster_gossip.join(name, bind="127.0.0.1:0", **more)
@@ -145,10 +145,27 @@ async def main():
         print("handler", node.service("web").endpoints())
 asyncio.run(main())
 """
+# Like uvicorn, it imports the application first, and installs its handler before it listens.
+LATE_SERVER = """
+import socket
+listener = socket.socket()
+listener.bind(("127.0.0.1", 0))
+node = join()
+node.register_service("web", f":{listener.getsockname()[1]}")
+async def main():
+    stop = asyncio.Event()
+    asyncio.get_running_loop().add_signal_handler(signal.SIGTERM, stop.set)
+    listener.listen()
+    print("ready")
+    await stop.wait()
+    print("handler", node.service("web").endpoints())
+asyncio.run(main())
+"""
+SERVERS = {"blocking": BLOCKING_SERVER, "asyncio": ASYNC_SERVER, "late": LATE_SERVER}
 
 
 @posix
-@pytest.mark.parametrize("server", [BLOCKING_SERVER, ASYNC_SERVER], ids=["blocking", "asyncio"])
+@pytest.mark.parametrize("server", SERVERS.values(), ids=SERVERS)
 def test_server_gets_sigterm_after_its_endpoint_is_withdrawn(node, server):
     child = program(JOIN + server, node.setting("cluster"), node.address)
     assert child.stdout.readline() == "ready\n"
@@ -205,3 +222,60 @@ time.sleep(60)
     assert ending(child) == (-signal.SIGTERM, "finished\n", "")
     assert ended_as(node) == MemberStatus.LEFT
     assert node.shared_value("schedule:report")["succeeded_ms"]
+
+
+@posix
+def test_sigterm_still_restarts_system_calls(node):
+    code = """
+import ctypes
+seen = []
+signal.signal(signal.SIGTERM, lambda *_: seen.append(1))
+signal.siginterrupt(signal.SIGTERM, False)
+member = join()
+member.register_service("web", "a")
+output, input = os.pipe()
+def interrupt():
+    time.sleep(0.1)
+    signal.pthread_kill(threading.main_thread().ident, signal.SIGTERM)
+    time.sleep(0.5)
+    os.write(input, b"row")
+threading.Thread(target=interrupt).start()
+print(ctypes.CDLL(None).read(output, ctypes.create_string_buffer(9), 9))
+while not seen:
+    time.sleep(0.01)
+"""
+    child = program(JOIN + code, node.setting("cluster"), node.address)
+    assert ending(child) == (0, "3\n", "")
+
+
+@posix
+def test_sigterm_that_another_thread_takes_ends_a_sleeping_main_thread(node):
+    code = """
+def take_signal():
+    time.sleep(0.1)
+    signal.raise_signal(signal.SIGTERM)
+member = join()
+threading.Thread(target=take_signal).start()
+threading.Event().wait()
+"""
+    child = program(JOIN + code, node.setting("cluster"), node.address)
+    assert ending(child) == (-signal.SIGTERM, "", "")
+    assert ended_as(node) == MemberStatus.LEFT
+
+
+@posix
+def test_second_signal_does_not_wait_for_a_job(node):
+    code = """
+from cluster_gossip import _termination
+def work(lead):
+    signal.raise_signal(signal.SIGTERM)
+    while not _termination._stopping:
+        time.sleep(0.01)
+    while True:
+        time.sleep(0.1)
+        signal.raise_signal(signal.SIGHUP)
+join().run_as_leader("job", work, quorum=0)
+"""
+    child = program(JOIN + code, node.setting("cluster"), node.address)
+    assert ending(child)[0] == -signal.SIGHUP
+    assert ended_as(node) == MemberStatus.LEFT

@@ -3,12 +3,13 @@
 import asyncio
 import gc
 import queue
+import socket
 import threading
 import time
 from datetime import UTC, timedelta
 
 import pytest
-from cluster_gossip import _services, errors
+from cluster_gossip import _services, _times, _watch, errors
 from conftest import PATIENCE, until
 
 
@@ -71,6 +72,37 @@ def test_registration_outlives_its_result_and_ends_with_close(node):
     other.close()
     with pytest.raises(errors.NotFoundError, match='"api" has no endpoint'):
         node.service("api").pick()
+
+
+def test_endpoint_is_withdrawn_while_its_port_is_closed(node):
+    with socket.create_server(("127.0.0.1", 0)) as server:
+        address = server.getsockname()
+        node.register_service("web", f"http://:{address[1]}")
+        until("it is published", node.service("web").endpoints)
+    until("it is withdrawn", lambda: not node.service("web").endpoints())
+    assert reason(node) == "its port has closed"
+    with socket.create_server(address):
+        until("it is back", node.service("web").endpoints)
+
+
+def test_waits_of_checks_and_schedules_are_not_sliced(node, monkeypatch):
+    timeouts = queue.Queue()
+
+    def record(*arguments):
+        timeout_ms = _times.wait_slice(*arguments)
+        timeouts.put((threading.current_thread().name, timeout_ms))
+        return timeout_ms
+
+    monkeypatch.setattr(_watch, "wait_slice", record)
+    node.register_service("web", "a", check=lambda: True)
+    node.schedule("job", "0 3 * * *", print)
+    awake = {"cluster-gossip-check", "cluster-gossip-schedule"}
+    end = time.monotonic() + PATIENCE
+    while awake:
+        assert time.monotonic() < end, awake
+        name, timeout_ms = timeouts.get(timeout=PATIENCE)
+        if timeout_ms > _times.SLICE_MS:
+            awake.discard(name)
 
 
 @pytest.mark.slow

@@ -1,6 +1,7 @@
 //! Ends a node with its last handle.
 
 use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
 
 use crate::runtime::api::holders::Holders;
 use crate::runtime::api::loops::Loops;
@@ -11,11 +12,14 @@ pub(in crate::runtime) struct Handles {
     pub(in crate::runtime) shared: Arc<Shared>,
     pub(super) loops: Loops,
     pub(super) holders: Holders,
+    /// The last write of an endpoint's withdrawal that clients have had time to see.
+    pub(super) withdrawn_seq: AtomicU64,
 }
 
 impl Handles {
     pub(super) fn new(shared: Arc<Shared>) -> Handles {
-        Handles { shared, loops: Loops::default(), holders: Holders::default() }
+        let (loops, holders, withdrawn_seq) = Default::default();
+        Handles { shared, loops, holders, withdrawn_seq }
     }
 }
 

@@ -20,6 +20,8 @@ impl Node {
     ///
     /// The log goes to `tracing`. Without a subscriber, warnings go to standard error.
     ///
+    /// If the program has a handler for SIGTERM, it gets the signal after [`Node::withdraw`].
+    ///
     /// ```no_run
     /// let node = cluster_gossip::Node::join("shop")?;
     /// let is_on = node.shared_value("checkout", true)?;
@@ -52,6 +54,7 @@ impl Node {
             };
             node.on_change(Filter::new(EventKinds::WARNING), print)?.detach();
         }
+        node.withdraw_on_signals(false)?;
         node.wait_synced(Some(JOIN_TIMEOUT)).map(|()| node)
     }
 

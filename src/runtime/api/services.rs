@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::{self, Display};
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use crate::error::Result;
@@ -10,10 +11,10 @@ use crate::model::keys::{SERVICE_PREFIX, SERVICE_STATE_PREFIX};
 use crate::model::{Holders, ServiceAddress};
 use crate::runtime::api::background;
 use crate::runtime::api::node::Node;
-use crate::runtime::host::{clock, panics, worker};
+use crate::runtime::host::{clock, panics, signal_delay, worker};
 use crate::runtime::net::probe;
 use crate::runtime::task::node_core::Shared;
-use crate::store::services::{self, CHECK_INTERVAL, ServiceEndpoint, Withdrawal};
+use crate::store::services::{self, ServiceEndpoint, Withdrawal};
 
 /// Maximum time from the withdrawal of an endpoint until its server may close.
 const WITHDRAWAL_TIMEOUT: Duration = Duration::from_secs(1);
@@ -43,8 +44,9 @@ impl ServiceOptions {
         ServiceOptions::default()
     }
 
-    /// Calls `check` every 2 s on a thread of its own. The endpoint is withdrawn while no call has
-    /// succeeded for 10 s, so a check that hangs or panics counts as failing.
+    /// Calls `check` every 2 s on a thread of its own. A call fails if it returns an error, panics
+    /// or takes more than 5 s. The endpoint is withdrawn while no call has succeeded for 10 s, but
+    /// never for a single failure.
     pub fn check<E: Display>(
         mut self,
         mut check: impl FnMut() -> std::result::Result<(), E> + Send + 'static,
@@ -191,13 +193,21 @@ impl Node {
     ) -> Result<Arc<services::Registration>> {
         let (shared, address) = (self.open_shared()?, ServiceAddress::parse(endpoint)?);
         let store = &shared.store;
+        signal_delay::review();
         let is_probed = probes && address.tcp_target(store.own_ip()).is_some();
         let registration =
             store.register_service(clock::now(), (name, address), is_checked, is_probed)?;
         if is_probed && let Some(core) = shared.core.lock().as_ref() {
-            core.net.tasks.spawn(probe::until_listening(store.clone(), registration.clone()));
+            core.net.tasks.spawn(probe::watch_port(store.clone(), registration.clone()));
         }
         Ok(registration)
+    }
+
+    /// The time until the next check, which the caller starts if that is zero. Fails once no further
+    /// check is needed.
+    pub(crate) fn next_check(&self, registration: &services::Registration) -> Result<Duration> {
+        let why = self.shared().why_unchecked(registration);
+        why.map_or_else(|| Ok(registration.start_check_if_due(clock::now())), Err)
     }
 
     /// Notes the result of a check. Fails once no further check is needed.
@@ -221,10 +231,13 @@ impl Node {
         let Some((seq, withdrawn_at)) = latest.filter(|_| !worker::serves_nodes()) else { return };
         let left = || (withdrawn_at + WITHDRAWAL_TIMEOUT).since(clock::now());
         let shared = self.shared();
-        if shared.store.members.present() > 1 && !left().is_zero() {
+        // A signal has usually waited already, and the application then withdraws once more.
+        let is_done = seq <= self.handles().withdrawn_seq.load(Ordering::Relaxed);
+        if shared.store.members.present() > 1 && !left().is_zero() && !is_done {
             // A member that does not acknowledge in time must not hold up the shutdown.
             let _ = self.wait_held(seq, Holders::Present, Some(left()));
             shared.signals.wait(Some(left().min(CONNECT_GRACE)), || shared.check().err());
+            self.handles().withdrawn_seq.fetch_max(seq, Ordering::Relaxed);
         }
     }
 }
@@ -234,8 +247,11 @@ fn run_checks(shared: &Shared, registration: &services::Registration, mut check:
     let has_ended = || shared.why_unchecked(registration);
     let mut pause = Duration::ZERO;
     while shared.signals.wait(Some(pause), has_ended).is_none() {
-        let result = panics::caught(&mut check).unwrap_or_else(|it| Err(format!("panic: {it}")));
-        shared.store.report_health(clock::now(), registration, result.err().as_deref());
-        pause = CHECK_INTERVAL;
+        pause = registration.start_check_if_due(clock::now());
+        if pause.is_zero() {
+            let result =
+                panics::caught(&mut check).unwrap_or_else(|it| Err(format!("panic: {it}")));
+            shared.store.report_health(clock::now(), registration, result.err().as_deref());
+        }
     }
 }

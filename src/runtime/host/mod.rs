@@ -7,6 +7,7 @@
 //! [`chosen`] has the settings that a node chooses itself.
 //! [`blocking`] runs look-ups and work with files on threads of their own.
 //! [`fork`], [`signals`] and [`panics`] keep forks, signals and panics from harming the host.
+//! [`signal_delay`] holds a termination signal back from the host's handler.
 //! [`exit`] and [`keeper`] act when the host exits, or closes the library's descriptors.
 //! [`waker`] and [`floats`] keep the host's panics and floating-point mode from harming the
 //! library. Called by the other rooms of `runtime` and by the C ABI. Knows no node and no rule of
@@ -32,6 +33,19 @@ pub(crate) mod memory;
 pub(crate) mod name;
 pub mod panics;
 pub(crate) mod pool;
+#[cfg(unix)]
+#[allow(unsafe_code)] // sigaction
+pub(crate) mod signal_delay;
+/// Other systems have no termination signal to delay.
+#[cfg(not(unix))]
+pub(crate) mod signal_delay {
+    pub(crate) fn arm(_listener: &std::thread::Thread, _includes_interrupt: bool) {}
+    pub(crate) fn review() {}
+    pub(crate) fn is_holding() -> bool {
+        false
+    }
+    pub(crate) fn release() {}
+}
 #[allow(unsafe_code)] // pthread_sigmask
 pub(crate) mod signals;
 pub(crate) mod text_file;

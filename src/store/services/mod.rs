@@ -5,12 +5,14 @@
 //!
 //! Locks: the list of registrations, then one registration, then those of a write.
 
+mod checks;
 mod discovery;
 mod health;
 
 use std::net::IpAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
 
 use crate::error::{Error, Result, Status, shown};
 use crate::lock::Mutex;
@@ -21,9 +23,9 @@ use crate::store::redaction::error_text;
 use crate::store::{SetRequest, Store};
 use crate::time::Time;
 use crate::wire::value::{self, Plain};
+pub use checks::{CHECK_INTERVAL, CHECK_TIMEOUT};
 pub use discovery::ServiceEndpoint;
 use health::Health;
-pub use health::{CHECK_INTERVAL, CHECK_TIMEOUT};
 
 /// Part of the library that the log lines about services name.
 const TARGET: &str = "store";
@@ -73,6 +75,12 @@ impl Registration {
     pub fn is_withdrawn(&self) -> bool {
         let state = self.state.lock();
         state.withdrawal.is_some() || state.is_ended
+    }
+
+    /// The time until the next health check. Zero means that the caller starts it now.
+    pub fn start_check_if_due(&self, now: Time) -> Duration {
+        let checks = &mut self.state.lock().health.checks;
+        checks.as_mut().map_or(CHECK_INTERVAL, |checks| checks.start_if_due(now))
     }
 }
 
@@ -136,6 +144,13 @@ impl Store {
         self.update_endpoint(now, registration, |health| health.on_probe(why));
     }
 
+    /// Notes that the endpoint, which was listening, has refused a connection.
+    pub fn report_closed_port(&self, now: Time, registration: &Registration) {
+        let why = "its port has closed";
+        self.warn_of_endpoint(registration, &format!("is withdrawn, because {why}"));
+        self.update_endpoint(now, registration, |health| health.on_probe(Some(why.to_owned())));
+    }
+
     /// Withdraws the endpoints whose confirmation has expired. Call it about once a second.
     pub(crate) fn review_services(&self, now: Time) {
         for registration in self.services.registrations.lock().iter() {
@@ -189,6 +204,7 @@ impl Store {
     fn update_endpoint(&self, now: Time, of: &Registration, change: impl FnOnce(&mut Health)) {
         let mut state = of.state.lock();
         change(&mut state.health);
+        state.health.checks.iter_mut().for_each(|checks| checks.advance(now));
         // A banned node cannot write. The next review tries again.
         let _ = self.publish_endpoint(now, of, &mut state);
     }

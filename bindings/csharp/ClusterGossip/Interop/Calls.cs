@@ -1013,6 +1013,17 @@ namespace ClusterGossip.Interop
             return result;
         }
 
+        /// <summary>
+        /// Reads the milliseconds until the next health check is due, after which you call this
+        /// again.
+        /// </summary>
+        internal static int gossip_service_next_check(ulong service)
+        {
+            int status = TryCalls.gossip_service_next_check(service, out int waitMs);
+            Errors.Check(status);
+            return waitMs;
+        }
+
         /// <summary>Reports the result of a health check: an empty error for a success.</summary>
         internal static void gossip_service_report(ulong service, Bytes error)
         {
@@ -1033,6 +1044,15 @@ namespace ClusterGossip.Interop
         internal static void gossip_withdraw(Node node)
         {
             int status = TryCalls.gossip_withdraw(node);
+            Errors.Check(status);
+        }
+
+        /// <summary>
+        /// Makes the library call gossip_withdraw at SIGTERM, before your signal handler runs.
+        /// </summary>
+        internal static void gossip_withdraw_on_signals(Node node, uint flags)
+        {
+            int status = TryCalls.gossip_withdraw_on_signals(node, flags);
             Errors.Check(status);
         }
 
@@ -2793,6 +2813,16 @@ namespace ClusterGossip.Interop
         }
 
         [MethodImpl(MethodImplOptions.NoInlining)]
+        internal static int gossip_service_next_check(ulong service, out int waitMs)
+        {
+            int waitMsRaw = default;
+            int status;
+            status = Native.gossip_service_next_check(service, &waitMsRaw);
+            waitMs = waitMsRaw;
+            return status;
+        }
+
+        [MethodImpl(MethodImplOptions.NoInlining)]
         internal static int gossip_service_report(ulong service, Bytes error)
         {
             Arguments.RefuseNull(error.IsNull, nameof(error));
@@ -2818,6 +2848,15 @@ namespace ClusterGossip.Interop
         {
             int status;
             status = Native.gossip_withdraw(node.NativeId);
+            GC.KeepAlive(node);
+            return status;
+        }
+
+        [MethodImpl(MethodImplOptions.NoInlining)]
+        internal static int gossip_withdraw_on_signals(Node node, uint flags)
+        {
+            int status;
+            status = Native.gossip_withdraw_on_signals(node.NativeId, flags);
             GC.KeepAlive(node);
             return status;
         }

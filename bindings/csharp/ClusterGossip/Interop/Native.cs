@@ -333,9 +333,12 @@ namespace ClusterGossip.Interop
         internal const int CheckIntervalMs = 2000;
 
         /// <summary>
-        /// The time after which to cancel a health check, if you can, and report it as failed.
+        /// The time after which a health check has failed. Cancel it then, if you can.
         /// </summary>
         internal const int CheckTimeoutMs = 5000;
+
+        /// <summary>Flag of gossip_withdraw_on_signals: SIGINT also withdraws the node.</summary>
+        internal const int SignalsInterrupt = 1;
 
         /// <summary>
         /// Flag of gossip_share and gossip_share_plain: writes a default, which loses to every real
@@ -1450,6 +1453,13 @@ namespace ClusterGossip.Interop
             ulong node, byte* name, UIntPtr nameLen, byte* endpoint, UIntPtr endpointLen, uint
             flags, ulong* @out, byte* errbuf, UIntPtr errbufLen);
 
+        /// <summary>
+        /// Reads the milliseconds until the next health check is due, after which you call this
+        /// again.
+        /// </summary>
+        [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
+        internal static extern int gossip_service_next_check(ulong service, int* waitMs);
+
         /// <summary>Reports the result of a health check: an empty error for a success.</summary>
         [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
         internal static extern int gossip_service_report(
@@ -1464,6 +1474,12 @@ namespace ClusterGossip.Interop
         /// <summary>Begins an orderly shutdown.</summary>
         [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
         internal static extern int gossip_withdraw(ulong node);
+
+        /// <summary>
+        /// Makes the library call gossip_withdraw at SIGTERM, before your signal handler runs.
+        /// </summary>
+        [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
+        internal static extern int gossip_withdraw_on_signals(ulong node, uint flags);
 
         /// <summary>Reads the next of a service's endpoints, in turn.</summary>
         [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]

@@ -178,6 +178,7 @@ export declare namespace gossip_stop_jobs {
 export declare function gossip_watch_schedule(node: number, name: string, expression: string, timezone: string, runTimeoutMs: number, deadlineMs: number): number;
 export declare function gossip_term_slot(job: number): number;
 export declare function gossip_service_register(node: number, name: string, endpoint: string, flags: number | bigint): number;
+export declare function gossip_service_next_check(service: number): number;
 export declare function gossip_service_report(service: number, error: string | Uint8Array): void;
 export declare function gossip_service_withdraw(service: number): void;
 export declare namespace gossip_service_withdraw {
@@ -187,6 +188,7 @@ export declare function gossip_withdraw(node: number): void;
 export declare namespace gossip_withdraw {
     var async: (node: number) => Promise<boolean>;
 }
+export declare function gossip_withdraw_on_signals(node: number, flags: number | bigint): void;
 export declare function gossip_service_pick(node: number, name: string): Buffer;
 export declare function gossip_service_endpoints(node: number, name: string): Row[];
 export declare function gossip_share(node: number, key: string, typeUrl: string, value: string | Uint8Array, ttlMs: number, flags: number | bigint): bigint;

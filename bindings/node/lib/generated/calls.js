@@ -146,9 +146,11 @@ exports.gossip_stop_jobs = gossip_stop_jobs;
 exports.gossip_watch_schedule = gossip_watch_schedule;
 exports.gossip_term_slot = gossip_term_slot;
 exports.gossip_service_register = gossip_service_register;
+exports.gossip_service_next_check = gossip_service_next_check;
 exports.gossip_service_report = gossip_service_report;
 exports.gossip_service_withdraw = gossip_service_withdraw;
 exports.gossip_withdraw = gossip_withdraw;
+exports.gossip_withdraw_on_signals = gossip_withdraw_on_signals;
 exports.gossip_service_pick = gossip_service_pick;
 exports.gossip_service_endpoints = gossip_service_endpoints;
 exports.gossip_share = gossip_share;
@@ -392,9 +394,11 @@ const watch_schedule_ = declare("gossip_watch_schedule", "int32", ["uint64", "st
 const term_slot_ = declare("gossip_term_slot", "int32", ["uint64", "void *"]);
 const service_register_ = declare("gossip_service_register", "int32", ["uint64", "str", "size_t",
     "str", "size_t", "uint32", "void *", "void *", "size_t"]);
+const service_next_check_ = declare("gossip_service_next_check", "int32", ["uint64", "void *"]);
 const service_report_ = declare("gossip_service_report", "int32", ["uint64", "void *", "size_t"]);
 const service_withdraw_ = declare("gossip_service_withdraw", "int32", ["uint64"]);
 const withdraw_ = declare("gossip_withdraw", "int32", ["uint64"]);
+const withdraw_on_signals_ = declare("gossip_withdraw_on_signals", "int32", ["uint64", "uint32"]);
 const service_pick_ = declare("gossip_service_pick", "int32", ["uint64", "str", "size_t",
     "void *"]);
 const service_endpoints_ = declare("gossip_service_endpoints", "int32", ["uint64", "str",
@@ -1456,6 +1460,12 @@ function gossip_service_register(node, name, endpoint, flags) {
         throw failure(status, (0, exports.gossip_last_error)(status));
     return Number(out0[0]);
 }
+function gossip_service_next_check(service) {
+    const status = service_next_check_(service, out0);
+    if (status !== 0)
+        throw failure(status, (0, exports.gossip_last_error)(status));
+    return Number(BigInt.asIntN(32, out0[0]));
+}
 function gossip_service_report(service, error) {
     error = (0, convert_1.bytes)(error, "the error");
     const status = service_report_(service, error, error.byteLength);
@@ -1486,6 +1496,11 @@ gossip_withdraw.async = async (node) => {
         throw failure(status);
     return true;
 };
+function gossip_withdraw_on_signals(node, flags) {
+    const status = withdraw_on_signals_(node, (0, convert_1.integer)(flags, 0, 2 ** 32, "the flags"));
+    if (status !== 0)
+        throw failure(status, (0, exports.gossip_last_error)(status));
+}
 function gossip_service_pick(node, name) {
     name = (0, convert_1.utf8)(name, "the name");
     const status = service_pick_(node, name, Buffer.byteLength(name), out0);

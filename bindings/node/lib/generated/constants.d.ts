@@ -67,6 +67,7 @@ export declare const SERVICE_CHECKED = 1;
 export declare const SERVICE_NO_PROBE = 2;
 export declare const CHECK_INTERVAL_MS = 2000;
 export declare const CHECK_TIMEOUT_MS = 5000;
+export declare const SIGNALS_INTERRUPT = 1;
 export declare const SHARE_DEFAULT = 2;
 export declare const SUB_REPLIES = 32;
 export declare const SUB_NO_WAIT = 64;

@@ -226,9 +226,11 @@ const watch_schedule_ = declare("gossip_watch_schedule", "int32", ["uint64", "st
 const term_slot_ = declare("gossip_term_slot", "int32", ["uint64", "void *"]);
 const service_register_ = declare("gossip_service_register", "int32", ["uint64", "str", "size_t",
   "str", "size_t", "uint32", "void *", "void *", "size_t"]);
+const service_next_check_ = declare("gossip_service_next_check", "int32", ["uint64", "void *"]);
 const service_report_ = declare("gossip_service_report", "int32", ["uint64", "void *", "size_t"]);
 const service_withdraw_ = declare("gossip_service_withdraw", "int32", ["uint64"]);
 const withdraw_ = declare("gossip_withdraw", "int32", ["uint64"]);
+const withdraw_on_signals_ = declare("gossip_withdraw_on_signals", "int32", ["uint64", "uint32"]);
 const service_pick_ = declare("gossip_service_pick", "int32", ["uint64", "str", "size_t",
   "void *"]);
 const service_endpoints_ = declare("gossip_service_endpoints", "int32", ["uint64", "str",
@@ -1357,6 +1359,12 @@ export function gossip_service_register(node: number, name: string, endpoint: st
   return Number(out0[0]!);
 }
 
+export function gossip_service_next_check(service: number): number {
+  const status: number = service_next_check_(service, out0);
+  if (status !== 0) throw failure(status, gossip_last_error(status));
+  return Number(BigInt.asIntN(32, out0[0]!));
+}
+
 export function gossip_service_report(service: number, error: string | Uint8Array): void {
   error = bytes(error, "the error");
   const status: number = service_report_(service, error, error.byteLength);
@@ -1384,6 +1392,11 @@ gossip_withdraw.async = async (node: number) => {
   if (status !== 0) throw failure(status);
   return true;
 };
+
+export function gossip_withdraw_on_signals(node: number, flags: number | bigint): void {
+  const status: number = withdraw_on_signals_(node, integer(flags, 0, 2 ** 32, "the flags"));
+  if (status !== 0) throw failure(status, gossip_last_error(status));
+}
 
 export function gossip_service_pick(node: number, name: string): Buffer {
   name = utf8(name, "the name");

@@ -69,6 +69,7 @@ export const SERVICE_CHECKED = 1;
 export const SERVICE_NO_PROBE = 2;
 export const CHECK_INTERVAL_MS = 2000;
 export const CHECK_TIMEOUT_MS = 5000;
+export const SIGNALS_INTERRUPT = 1;
 export const SHARE_DEFAULT = 2;
 export const SUB_REPLIES = 0x20;
 export const SUB_NO_WAIT = 0x40;

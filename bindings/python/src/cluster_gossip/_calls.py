@@ -1803,6 +1803,16 @@ def gossip_service_register(
         raise _marshal.error(status)
 
 
+# Reads the milliseconds until the next health check is due, after which you call this again.
+def gossip_service_next_check(service: Id) -> int:
+    library = load()
+    wait_ms = ctypes.c_int32()
+    status = library.gossip_service_next_check(service, wait_ms)
+    if status:
+        raise _marshal.error(status)
+    return wait_ms.value
+
+
 # Reports the result of a health check: an empty error for a success.
 def gossip_service_report(service: Id, error: str | bytes) -> None:
     library = load()
@@ -1827,6 +1837,16 @@ def gossip_service_withdraw(service: Id) -> None:
 def gossip_withdraw(node: Id) -> None:
     library = load()
     status = library.gossip_withdraw(node)
+    if status:
+        raise _marshal.error(status)
+
+
+# Makes the library call gossip_withdraw at SIGTERM, before your signal handler runs.
+def gossip_withdraw_on_signals(node: Id, flags: int) -> None:
+    library = load()
+    if type(flags) is not int or not 0 <= flags < 1 << 30:
+        flags = _marshal.integer("flags", flags, ctypes.c_uint32)
+    status = library.gossip_withdraw_on_signals(node, flags)
     if status:
         raise _marshal.error(status)
 

@@ -253,8 +253,10 @@ SERVICE_CHECKED = 1
 SERVICE_NO_PROBE = 2
 #: The time to wait between one gossip_service_report and the next check.
 CHECK_INTERVAL_MS = 2000
-#: The time after which to cancel a health check, if you can, and report it as failed.
+#: The time after which a health check has failed. Cancel it then, if you can.
 CHECK_TIMEOUT_MS = 5000
+#: Flag of gossip_withdraw_on_signals: SIGINT also withdraws the node.
+SIGNALS_INTERRUPT = 1
 #: Flag of gossip_share and gossip_share_plain: writes a default, which loses to every real write or
 #: deletion of the key, earlier or later. Does nothing if the key has a value or was deleted. A node
 #: that is not synced yet accepts the default, and writes it when it is. ttl_ms must be 0. *seq is 0

@@ -663,12 +663,16 @@ FUNCTIONS: Dict[str, Tuple[Any, Tuple[Any, ...]]] = {
             c_size_t,
         ),
     ),
+    # Reads the milliseconds until the next health check is due, after which you call this again.
+    "gossip_service_next_check": (c_int32, (c_uint64, POINTER(c_int32))),
     # Reports the result of a health check: an empty error for a success.
     "gossip_service_report": (c_int32, (c_uint64, c_void_p, c_size_t)),
     # Withdraws an endpoint for good, and waits up to 1 s until clients have stopped using it.
     "gossip_service_withdraw": (c_int32, (c_uint64,)),
     # Begins an orderly shutdown.
     "gossip_withdraw": (c_int32, (c_uint64,)),
+    # Makes the library call gossip_withdraw at SIGTERM, before your signal handler runs.
+    "gossip_withdraw_on_signals": (c_int32, (c_uint64, c_uint32)),
     # Reads the next of a service's endpoints, in turn.
     "gossip_service_pick": (c_int32, (c_uint64, c_char_p, c_size_t, POINTER(c_void_p))),
     # Lists the distinct healthy endpoints of a service, in column 0 of a table.

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Generator
 from typing import TYPE_CHECKING, Any
 
-from . import _constants, _withdrawal
+from . import _constants, _termination
 from ._node import Node
 from ._settings import encode, takes_secrets
 from ._threads import running_loop
@@ -84,7 +84,7 @@ def join(name: str, /, *, wait: bool = True, **settings: Unpack[Settings]) -> No
     node = Node.__new__(Node)
     node._open(encode({**settings, "cluster": name}), env=True)
     node.log_to()
-    _withdrawal.withdraw_on_signals(node)
+    _termination.withdraw_on_signals(node)
     if not wait:
         return node
     if running_loop() is None:

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Literal, Self
 from . import _calls, _signals, errors
 from ._constants import CHECK_INTERVAL_MS, ERR_FAILED
 from ._native import Unique
-from ._times import Seconds, deadline, milliseconds, wait_slice
+from ._times import Seconds, deadline, longest_slice, milliseconds, wait_slice
 from ._watch import Watch
 from ._work import Work
 
@@ -148,7 +148,7 @@ class Lead(Unique):
         """Waits until the term has ended. Returns False if ``timeout`` has passed first."""
         end = deadline(timeout)
         while True:
-            slice_ms = wait_slice(end)
+            slice_ms = wait_slice(end, longest_slice())
             try:
                 _calls.gossip_term_wait_end(self._watch.id, self.term, slice_ms)
                 self._failure = None

@@ -16,7 +16,6 @@ from ._watch import Watch
 #: A regular or async function. It fails if it raises, or returns a false value other than None.
 Check = Callable[[], object]
 
-_INTERVAL = _constants.CHECK_INTERVAL_MS / 1000
 _TIMEOUT = _constants.CHECK_TIMEOUT_MS / 1000
 
 
@@ -46,26 +45,23 @@ class Registration(Unique):
             start_thread("check", lambda: self._check_on_thread(check))
 
     def _check_on_thread(self, check: Check) -> None:
-        # The report and the wait both fail once the endpoint is withdrawn.
+        # These calls fail once the endpoint is withdrawn.
         with contextlib.suppress(errors.GossipError):
             while True:
-                try:
-                    result = check()
-                    if inspect.isawaitable(result):
-                        result = asyncio.run(_with_timeout(result))
-                    error = _error_of(result)
-                except Exception as failure:  # noqa: BLE001 (published as the reason)
-                    error = repr(failure)
-                self._report(error)
-                with contextlib.suppress(errors.TimeoutError):
-                    self._watch.wait(0, _INTERVAL)
+                if wait_ms := _calls.gossip_service_next_check(self._watch.id):
+                    with contextlib.suppress(errors.TimeoutError):
+                        self._watch.wait(0, wait_ms / 1000)
+                else:
+                    self._report(_run_on_thread(check))
 
     async def _check_on_loop(self, check: Check | None) -> None:
         """Reports from the event loop, so that the library notices if the loop hangs."""
         with contextlib.suppress(errors.GossipError):
             while True:
-                self._report("" if check is None else await _run_on_loop(check))
-                await asyncio.sleep(_INTERVAL)
+                if wait_ms := _calls.gossip_service_next_check(self._watch.id):
+                    await asyncio.sleep(wait_ms / 1000)
+                else:
+                    self._report("" if check is None else await _run_on_loop(check))
 
     def _report(self, error: str) -> None:
         _calls.gossip_service_report(self._watch.id, error.encode(errors="replace"))
@@ -90,6 +86,16 @@ async def _with_timeout(result: object) -> object:
     if task.cancelled():
         raise RuntimeError("the check was cancelled")
     return task.result()
+
+
+def _run_on_thread(check: Check) -> str:
+    try:
+        result = check()
+        if inspect.isawaitable(result):
+            result = asyncio.run(_with_timeout(result))
+        return _error_of(result)
+    except Exception as failure:  # noqa: BLE001 (published as the reason)
+        return repr(failure)
 
 
 async def _run_on_loop(check: Check) -> str:
@@ -133,9 +139,10 @@ class Services(OpenNode):
         An endpoint without a host, such as ``"http://:8000"``, gets this node's address. It is
         first published when it accepts a connection. Behind NAT, turn that off with ``probe``.
 
-        ``check`` is a regular or async function that runs every 2 s. It fails by raising or by
-        returning False. The endpoint is withdrawn while no check has succeeded for 10 s. If you
-        call this in an event loop, it is also withdrawn while that loop hangs.
+        ``check`` is a regular or async function that runs every 2 s. It fails if it raises,
+        returns False or takes more than 5 s. The endpoint is withdrawn while no check has succeeded
+        for 10 s, but never for a single failure. If you call this in an event loop, it is also
+        withdrawn while that loop hangs.
         """
         if check is not None and not callable(check):
             raise TypeError(f"check must be a function, not {check!r:.100}")

@@ -9,13 +9,28 @@ import os
 import signal
 import sys
 import threading
+import time
 from contextlib import suppress
 from types import TracebackType
 
-from . import _exit, _green, errors
+from . import _calls, _constants, _exit, _green, errors
+from ._open_node import OpenNode
 
-#: The processes in which a signal has arrived. A forked child inherits its parent's entry.
-_stopping: set[int] = set()
+#: One stop often sends several signals: a closed terminal sends SIGHUP twice. A signal that comes
+#: more seconds than this after the first ends the process at once.
+_SAME_STOP = 1.0
+
+#: When a signal arrived, by process ID. A forked child inherits its parent's entry.
+_stopping: dict[int, float] = {}
+
+
+def withdraw_on_signals(node: OpenNode) -> None:
+    """Has the library withdraw the node before any handler gets a termination signal."""
+    with suppress(ValueError):  # Only the main thread can set a handler.
+        leave_on_signals()
+    # The program may go on after a KeyboardInterrupt. Otherwise it closes the node in order anyway.
+    is_handled = signal.getsignal(signal.SIGINT) is not signal.default_int_handler
+    _calls.gossip_withdraw_on_signals(node._id, _constants.SIGNALS_INTERRUPT if is_handled else 0)
 
 
 def leave_on_signals() -> None:
@@ -51,10 +66,14 @@ async def finish_leaving() -> None:
 
 
 def on_signal(number: int, _frame: object) -> None:
-    # One stop often sends several signals: a closed terminal sends SIGHUP twice.
     if os.getpid() in _stopping:
+        if time.monotonic() - _stopping[os.getpid()] > _SAME_STOP:
+            for node in list(_exit.nodes):
+                # Announces the departure without waiting.
+                node._library.gossip_leave(node._handle, 0)
+            _die(number)
         return
-    _stopping.add(os.getpid())
+    _stopping[os.getpid()] = time.monotonic()
     _hide_errors_of_stopped_nodes()
     # The program may reach its end first, because leaving ends its loops.
     atexit.register(_leave_and_die, number, os.getpid())
@@ -94,8 +113,12 @@ def _leave_and_die(number: int, pid: int) -> None:
             # Unlike Node.close, this does not wait for a callback that never returns.
             node._library.gossip_close(node._id)
     finally:
-        # signal.signal works only on the main thread.
-        ctypes.pythonapi.PyOS_setsig(number, None)
-        signal.raise_signal(number)
-        # The first process of a container is immune to signals that it does not handle.
-        os._exit(128 + number)
+        _die(number)
+
+
+def _die(number: int) -> None:
+    # signal.signal works only on the main thread.
+    ctypes.pythonapi.PyOS_setsig(number, None)
+    signal.raise_signal(number)
+    # The first process of a container is immune to signals that it does not handle.
+    os._exit(128 + number)

@@ -4,15 +4,20 @@ from __future__ import annotations
 
 import math
 import sys
+import threading
 import time
 from datetime import timedelta
 from decimal import Decimal
 from numbers import Real
 from typing import Optional, Union
 
+from . import _green
+
 #: Maximum wait of a native call in milliseconds. Python handles signals, such as Ctrl-C, only
 #: between two calls.
 SLICE_MS = 100
+#: The same for a thread that runs no signal handlers.
+_LONG_SLICE_MS = 60_000
 
 Seconds = Union[float, timedelta]
 
@@ -45,13 +50,19 @@ def deadline(timeout: Optional[Seconds]) -> Optional[float]:
     return None if left is None else time.monotonic() + left
 
 
-def wait_slice(end: Optional[float]) -> int:
+def wait_slice(end: Optional[float], longest: int = SLICE_MS) -> int:
     """Returns the timeout of the next native call in milliseconds; 0 after the deadline."""
     if end is None:
-        return SLICE_MS
+        return longest
     # Rounded up, because a timeout of 0 before the deadline would cause a busy loop.
     left = end - time.monotonic()
-    return math.ceil(min(SLICE_MS, left * 1000)) if left > 0 else 0
+    return math.ceil(min(longest, left * 1000)) if left > 0 else 0
+
+
+def longest_slice() -> int:
+    """Returns how long this thread may sleep in a native wait that every relevant change ends."""
+    runs_handlers = threading.current_thread() is threading.main_thread() or _green.is_patched()
+    return SLICE_MS if runs_handlers else _LONG_SLICE_MS
 
 
 def milliseconds(what: str, value: Optional[Seconds]) -> int:

@@ -17,7 +17,7 @@ from ._feeds import AsyncChanges, Changes, WatchChanges
 from ._marshal import c_text, copy_bytes
 from ._native import Key, Subscribe, Unique, survivors
 from ._records import Entry
-from ._times import Seconds, deadline, wait_seconds, wait_slice
+from ._times import Seconds, deadline, longest_slice, wait_seconds, wait_slice
 
 if TYPE_CHECKING:
     from ._open_node import OpenNode
@@ -56,7 +56,7 @@ class Watch(Unique):
         """Waits until the condition holds, in slices between which Python handles signals."""
         end = deadline(timeout)
         must_return = self.is_computed and dispatcher_thread()
-        while slice_ms := wait_slice(end):
+        while slice_ms := wait_slice(end, longest_slice()):
             with contextlib.suppress(errors.TimeoutError):
                 return self.look(flags | _constants.WATCH_BRIEF, 0 if must_return else slice_ms)
             if must_return:

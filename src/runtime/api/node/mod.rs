@@ -16,6 +16,7 @@ mod reports;
 mod requests;
 mod roster;
 mod shared;
+mod signals;
 #[cfg(test)]
 mod tests;
 mod topology;
@@ -104,6 +105,10 @@ impl Node {
 
     pub(in crate::runtime) fn shared(&self) -> &Arc<Shared> {
         &self.handles.shared
+    }
+
+    pub(super) fn handles(&self) -> &Handles {
+        &self.handles
     }
 
     pub(in crate::runtime) fn open_shared(&self) -> Result<&Arc<Shared>> {
