@@ -1574,6 +1574,10 @@ gossip_status gossip_queue_free(gossip_queue queue);
 //
 // Only for subscriptions of gossip_owners_subscribe and gossip_owners_queue.
 #define GOSSIP_EVENT_OWNERS 0x4000000u
+// The instances of a service have changed. The text is the name of the service.
+//
+// Only for subscriptions of gossip_service_subscribe and gossip_service_queue.
+#define GOSSIP_EVENT_SERVICE 0x8000u
 // This node has begun or ceased to lead; the text says why.
 //
 // Only for subscriptions of gossip_watch_subscribe. Code: GOSSIP_LEADER_*. If you read late, you
@@ -2188,6 +2192,74 @@ gossip_status gossip_service_endpoints(gossip_node node,
                                        const char *name,
                                        size_t name_len,
                                        gossip_table **out);
+
+
+/* ---- service discovery: the instances of a service, and the choice among them ---- */
+
+// Like gossip_service_pick, among the endpoints that meet some conditions.
+//
+// - key: NULL for round robin. Otherwise any bytes, or with GOSSIP_NUL as length a C string. All
+//   nodes pick the same endpoint for a key. If an endpoint goes away, only its own keys move.
+// - tags: the tags that the member must have, such as "zone=a".
+// - exclude: the endpoints to skip, such as those that have just failed.
+//
+// tags and exclude are lists: each string ends with a NUL, which counts in the length. A length of
+// 0 means an empty list. GOSSIP_ERR_NOT_FOUND also if no endpoint meets the conditions.
+gossip_status gossip_service_pick_with(gossip_node node,
+                                       const char *name,
+                                       size_t name_len,
+                                       const void *key,
+                                       size_t key_len,
+                                       const void *tags,
+                                       size_t tags_len,
+                                       const void *exclude,
+                                       size_t exclude_len,
+                                       gossip_bytes **out);
+
+// Lists the members behind gossip_service_endpoints, one per row, ordered by endpoint. Free *out
+// with gossip_table_free.
+//
+// The columns are 0: the endpoint, 1: the member's ID, 2: its name, 3: its zone, and 4: the state
+// ("healthy", "failing", "unresponsive" or "unreachable"). The name and the value of each of the
+// member's tags follow. The number of a row is its number of tags.
+gossip_status gossip_service_instances(gossip_node node,
+                                       const char *name,
+                                       size_t name_len,
+                                       gossip_table **out);
+
+// Tells an HTTP or RPC client whether to stop waiting for a reply from an endpoint.
+//
+// *lost is 1 if the endpoint's members were declared dead, and a live instance could take the
+// request instead. It is 0 for an endpoint that was only withdrawn, because its server finishes
+// its requests.
+gossip_status gossip_service_lost(gossip_node node,
+                                  const char *name,
+                                  size_t name_len,
+                                  const char *endpoint,
+                                  size_t endpoint_len,
+                                  int32_t *lost);
+
+// Subscribes a callback to GOSSIP_EVENT_SERVICE. The event comes once at the start, and then
+// whenever the result of gossip_service_instances has changed. The other arguments are as in
+// gossip_subscribe.
+//
+// GOSSIP_ERR_INVALID_ARGUMENT.
+gossip_status gossip_service_subscribe(gossip_node node,
+                                       const char *name,
+                                       size_t name_len,
+                                       gossip_event_fn fn,
+                                       void *user,
+                                       gossip_drop_fn drop,
+                                       gossip_sub *out);
+
+// Subscribes a queue, as gossip_service_subscribe; each event carries `event_tag`. The queue holds
+// only the latest event.
+gossip_status gossip_service_queue(gossip_node node,
+                                   const char *name,
+                                   size_t name_len,
+                                   gossip_queue queue,
+                                   uint64_t event_tag,
+                                   gossip_sub *out);
 
 
 /* ---- shared values: they belong to the cluster, and stay when their writer is gone ---- */

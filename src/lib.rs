@@ -145,7 +145,10 @@ pub use runtime::api::{
     Filter, Lead, LeaderJob, Member, Message, Metrics, Node, OwnerOptions, Query, Reply, Roster,
     SetOptions, Subscription, Topology, Value, View, ViewChange, cluster_name, new_key,
 };
-pub use runtime::api::{Registration, Run, ScheduleOptions, ScheduledJob, Service, ServiceOptions};
+pub use runtime::api::{
+    PickOptions, Registration, Run, ScheduleOptions, ScheduledJob, Service, ServiceOptions,
+};
+pub use store::services::offer::{Instance, InstanceState};
 // The CLI and the dashboard report services, schedules and failed jobs with these.
 #[doc(hidden)]
 pub use {

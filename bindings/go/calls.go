@@ -236,6 +236,14 @@ package clustergossip
 // #cgo nocallback shim_service_pick
 // #cgo noescape shim_service_endpoints
 // #cgo nocallback shim_service_endpoints
+// #cgo noescape shim_service_pick_with
+// #cgo nocallback shim_service_pick_with
+// #cgo noescape shim_service_instances
+// #cgo nocallback shim_service_instances
+// #cgo noescape shim_service_lost
+// #cgo nocallback shim_service_lost
+// #cgo noescape shim_service_queue
+// #cgo nocallback shim_service_queue
 // #cgo noescape shim_share
 // #cgo nocallback shim_share
 // #cgo noescape shim_share_plain
@@ -1123,6 +1131,37 @@ func gossip_service_pick(node nodeID, name string) ([]byte, error) {
 func gossip_service_endpoints(node nodeID, name string) ([]row, error) {
 	result := C.shim_service_endpoints(node.c(), chars(name), C.size_t(len(name)))
 	return takeTable(&result)
+}
+
+// Like gossip_service_pick, among the endpoints that meet some conditions.
+func gossip_service_pick_with(node nodeID, name string, key []byte, tags []byte,
+	exclude []byte) ([]byte, error) {
+	result := C.shim_service_pick_with(node.c(), chars(name), C.size_t(len(name)), byteChars(key),
+		C.size_t(len(key)), byteChars(tags), C.size_t(len(tags)), byteChars(exclude),
+		C.size_t(len(exclude)))
+	return takeBytes(&result)
+}
+
+// Lists the members behind gossip_service_endpoints, one per row, ordered by endpoint.
+func gossip_service_instances(node nodeID, name string) ([]row, error) {
+	result := C.shim_service_instances(node.c(), chars(name), C.size_t(len(name)))
+	return takeTable(&result)
+}
+
+// Tells an HTTP or RPC client whether to stop waiting for a reply from an endpoint.
+func gossip_service_lost(node nodeID, name string, endpoint string) (int32, error) {
+	var lost C.int32_t
+	result := C.shim_service_lost(node.c(), chars(name), C.size_t(len(name)), chars(endpoint),
+		C.size_t(len(endpoint)), &lost)
+	return int32(lost), failure(&result)
+}
+
+// Subscribes a queue, as gossip_service_subscribe; each event carries `event_tag`.
+func gossip_service_queue(node nodeID, name string, queue queueID, eventTag uint64) (subID, error) {
+	var out C.gossip_sub
+	result := C.shim_service_queue(node.c(), chars(name), C.size_t(len(name)), queue.c(),
+		C.uint64_t(eventTag), &out)
+	return subID(out.id), failure(&result)
 }
 
 // Writes a shared value; the arguments are those of gossip_set_with.

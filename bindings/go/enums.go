@@ -346,6 +346,8 @@ const (
 	KindMerged Kind = C.GOSSIP_EVENT_MERGED
 	// The owners of some keys may have changed.
 	KindOwners Kind = C.GOSSIP_EVENT_OWNERS
+	// The instances of a service have changed. The text is the name of the service.
+	KindService Kind = C.GOSSIP_EVENT_SERVICE
 	// Everything that existed when the subscription began has been reported.
 	KindInitialDone Kind = C.GOSSIP_EVENT_INITIAL_DONE
 	// The last change of a subscription: its node has left, has failed or was closed, or its watch
@@ -385,6 +387,7 @@ var kindNames = map[Kind]string{
 	KindAppended:        "Appended",
 	KindMerged:          "Merged",
 	KindOwners:          "Owners",
+	KindService:         "Service",
 	KindInitialDone:     "InitialDone",
 	kindClosed:          "Closed",
 }

@@ -1448,6 +1448,57 @@ static inline shim_result shim_service_endpoints(gossip_node node, const char *n
     return result;
 }
 
+static inline shim_result shim_service_pick_with(gossip_node node, const char *name,
+    size_t name_len, const char *key, size_t key_len, const char *tags, size_t tags_len,
+    const char *exclude, size_t exclude_len)
+{
+    shim_result result = {0};
+    gossip_bytes *object = NULL;
+    if (result.status == GOSSIP_OK) {
+        result.status = gossip_service_pick_with(node, name, name_len, key, key_len, tags,
+            tags_len, exclude, exclude_len, &object);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
+    result.object = object;
+    if (object) result.data = gossip_bytes_data(object, &result.len);
+    return result;
+}
+
+static inline shim_result shim_service_instances(gossip_node node, const char *name,
+    size_t name_len)
+{
+    shim_result result = {0};
+    gossip_table *object = NULL;
+    if (result.status == GOSSIP_OK) {
+        result.status = gossip_service_instances(node, name, name_len, &object);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
+    result.object = object;
+    return result;
+}
+
+static inline shim_result shim_service_lost(gossip_node node, const char *name, size_t name_len,
+    const char *endpoint, size_t endpoint_len, int32_t *lost)
+{
+    shim_result result = {0};
+    if (result.status == GOSSIP_OK) {
+        result.status = gossip_service_lost(node, name, name_len, endpoint, endpoint_len, lost);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
+    return result;
+}
+
+static inline shim_result shim_service_queue(gossip_node node, const char *name, size_t name_len,
+    gossip_queue queue, uint64_t event_tag, gossip_sub *out)
+{
+    shim_result result = {0};
+    if (result.status == GOSSIP_OK) {
+        result.status = gossip_service_queue(node, name, name_len, queue, event_tag, out);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
+    return result;
+}
+
 static inline shim_result shim_share(gossip_node node, const char *key, size_t key_len,
     const char *type_url, size_t type_url_len, const char *value, size_t value_len, int64_t ttl_ms,
     uint32_t flags, uint64_t *seq)

@@ -103,6 +103,10 @@ pub const GOSSIP_EVENT_ASKED: u32 = 0x2000000u32;
 ///
 /// Only for subscriptions of gossip_owners_subscribe and gossip_owners_queue.
 pub const GOSSIP_EVENT_OWNERS: u32 = 0x4000000u32;
+/// The instances of a service have changed. The text is the name of the service.
+///
+/// Only for subscriptions of gossip_service_subscribe and gossip_service_queue.
+pub const GOSSIP_EVENT_SERVICE: u32 = 0x8000u32;
 /// This node has begun or ceased to lead; the text says why.
 ///
 /// Only for subscriptions of gossip_watch_subscribe. Code: GOSSIP_LEADER_*. If you read late, you

@@ -12,7 +12,7 @@
 //! | [`config`], [`node`], [`queue`], [`sub`], [`watch`] | objects with ids |
 //! | [`cluster`], [`state`], [`journal`], [`merge`], [`roster`] | calls of a node: bans, entries |
 //! | [`owners`], [`leader`], [`leader_job`], [`shared`] | who does a job, and values that stay |
-//! | [`services`], [`schedules`] | endpoints with health, and jobs at set times |
+//! | [`services`], [`discovery`], [`schedules`] | endpoints with health, and jobs at set times |
 //! | [`messages`], [`requests`] | direct messages between members |
 //! | [`entries`], [`members`], [`topology`], [`events`] | results, and their accessors |
 //! | [`table`], [`bytes`] | more of them |
@@ -25,6 +25,7 @@ pub mod bytes;
 pub mod cluster;
 pub mod config;
 pub mod config_load;
+pub mod discovery;
 pub mod entries;
 pub mod events;
 pub mod journal;

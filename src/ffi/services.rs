@@ -12,6 +12,7 @@ use crate::ffi::support::input::{self, SETTINGS_MAX, bytes, out, sized_text};
 use crate::ffi::support::row::Row;
 use crate::runtime::api::watch::Watch;
 use crate::runtime::host::clock;
+use crate::store::services::offer::{InstanceState, Pick};
 use crate::store::services::{CHECK_INTERVAL, CHECK_TIMEOUT};
 
 /// Flag of gossip_service_register: you confirm the endpoint's health with gossip_service_report.
@@ -130,7 +131,8 @@ pub unsafe extern "C" fn gossip_service_pick(
         let (place, name) =
             unsafe { (self::out(out)?, sized_text("name", name, name_len, SETTINGS_MAX)?) };
         let object = handle::get::<NodeObject>(node.id)?;
-        let endpoint = object.node.current_store(false)?.pick_endpoint(clock::now(), name)?;
+        let store = object.node.current_store(false)?;
+        let endpoint = store.pick_endpoint(clock::now(), name, &Pick::default())?;
         place.put(gossip_bytes::new(endpoint));
         Ok(())
     })
@@ -152,7 +154,8 @@ pub unsafe extern "C" fn gossip_service_endpoints(
         // SAFETY: the caller passes a name as its length says or with a NUL.
         let name = unsafe { sized_text("name", name, name_len, SETTINGS_MAX) }?;
         let object = handle::get::<NodeObject>(node.id)?;
-        let (all, is_healthy) = object.node.current_store(false)?.endpoints(clock::now(), name)?;
-        Ok(all.iter().map(|endpoint| Row::new([endpoint, ""], is_healthy.into())).collect())
+        let offer = object.node.current_store(false)?.instances(clock::now(), name)?;
+        let is_healthy = offer.state() == Some(InstanceState::Healthy);
+        Ok(offer.urls().map(|endpoint| Row::new([endpoint, ""], is_healthy.into())).collect())
     })
 }

@@ -17,6 +17,7 @@ pub mod kind {
     pub const MEMBER_BANNED: u32 = 0x800;
     pub const MEMBER_UNBANNED: u32 = 0x1000;
     pub const MEMBER_REMOVED: u32 = 0x2000;
+    pub const SERVICE: u32 = 0x8000;
     pub const NODE_STATE: u32 = 0x1_0000;
     pub const SYNCED: u32 = 0x2_0000;
     pub const CONSENSUS: u32 = 0x4_0000;

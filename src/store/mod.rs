@@ -6,9 +6,9 @@
 //! or peers, and has no timer.
 //!
 //! Locks are taken in this order: the shared values', the writer's (own entries), a consensus
-//! check's, a shard's (one look-up or one write), the subscription table's, a queue's, the
-//! members'. Changes are offered to subscriptions under the lock that orders the writes of their
-//! owner, so that each (member, key) is reported in order.
+//! check's or the service cache's, a shard's (one look-up or one write), the subscription table's,
+//! a queue's, the members'. Changes are offered to subscriptions under the lock that orders the
+//! writes of their owner, so that each (member, key) is reported in order.
 
 mod alerts;
 mod announced;
@@ -337,6 +337,10 @@ impl Store {
     ) -> Result<(), hub::SubscribeError> {
         let (key, is_prefix) = (filter.key.clone(), filter.prefix);
         filter.since = self.is_synced().then_some(now);
+        if let (hub::Subject::Service, Some(name)) = (filter.subject, &key) {
+            // The first change is compared with this offer.
+            self.offer(now, name);
+        }
         if filter.is_shared() {
             let index = self.shared.index.read();
             return self.hub.subscribe(filter, queue, sub, tag, &mut |offer| {
@@ -535,6 +539,7 @@ impl Store {
 
     /// Lets the engine look at an entry that has come or gone, if a service of it owns the key.
     fn note_for_services(&self, entry: &Entry) {
+        self.invalidate_offer(entry);
         match news::of_key(entry.key_bytes(), &self.roster_key) {
             Some(News::SHARED) => self.note_shared(&entry.key()[keys::SHARED_PREFIX.len()..]),
             Some(news) => self.news.add(news),
@@ -580,12 +585,14 @@ impl Store {
         }
         self.hub.entry_added(entry, now);
         self.check_entry(entry, now);
+        self.report_offer(entry, now);
     }
 
     /// Notifies subscriptions and consensus checks of an entry that was set or deleted.
     pub fn notify_changed(&self, entry: &Entry, now: Time) {
         self.hub.entry_changed(entry, now);
         self.check_entry(entry, now);
+        self.report_offer(entry, now);
     }
 
     /// Notifies subscriptions and consensus checks of an entry whose time to live is over.
@@ -598,6 +605,7 @@ impl Store {
             self.hub.entry_forgotten(entry);
         }
         self.check_entry(entry, now);
+        self.report_offer(entry, now);
     }
 
     /// Notifies subscriptions that a key ended while its member was banned. `entry` is the
@@ -642,8 +650,9 @@ impl Store {
         if !self.is_frozen() {
             let lives = removed.iter().copied().chain(shown.iter().map(|(_, claim)| claim.nonce));
             let mut moved = Vec::new();
-            self.check_members(lives, now, || moved = self.members.change(removed, shown));
+            self.check_members(lives.clone(), now, || moved = self.members.change(removed, shown));
             self.news.add(News::VIEW);
+            self.update_offers_of(lives, now);
             if !moved.is_empty() && self.is_synced() {
                 self.hub.owners(|tag| moved.iter().any(|m| is_eligible(m.status, &m.contact, tag)));
             }

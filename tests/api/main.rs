@@ -4,6 +4,7 @@ mod agreement;
 mod alone;
 mod backplane;
 mod defaults;
+mod discovery;
 mod drain;
 mod edge_cases;
 mod ffi;

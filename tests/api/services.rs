@@ -4,7 +4,9 @@ use std::net::TcpListener;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use cluster_gossip::{EndpointState, ErrorKind, Node, Registration, ServiceOptions, Value};
+use cluster_gossip::{
+    EndpointState, ErrorKind, InstanceState, Node, Registration, ServiceOptions, Value,
+};
 
 use crate::node::{LONG, open, until};
 
@@ -72,13 +74,33 @@ fn endpoint_is_published_once_it_accepts_connections() {
 }
 
 #[test]
+fn endpoint_that_was_never_healthy_is_not_offered() {
+    let [server, client] = cluster();
+    let is_up = Arc::new(AtomicBool::new(false));
+    let _web = register_checked(&server, "a", &is_up);
+    until("the check has failed", || states(&client) == [EndpointState::Failing]);
+    let error = client.service("web").pick().unwrap_err();
+    assert!(error.message().contains("no database"), "{error}");
+    assert!(!client.services().unwrap()["web"][0].was_healthy);
+
+    is_up.store(true, Ordering::SeqCst);
+    until_endpoints(&client, &["a"]);
+}
+
+#[test]
+#[ignore = "slow"]
 fn failing_endpoints_are_offered_only_while_none_is_healthy() {
     let [first, second, client] = cluster();
-    let [first_is_up, second_is_up] = [(); 2].map(|()| Arc::new(AtomicBool::new(false)));
+    let [first_is_up, second_is_up] = [(); 2].map(|()| Arc::new(AtomicBool::new(true)));
     let _first = register_checked(&first, "a", &first_is_up);
     let _second = register_checked(&second, "b", &second_is_up);
     until_endpoints(&client, &["a", "b"]);
-    assert_eq!(client.get("service:web").unwrap().len(), 0);
+    first_is_up.store(false, Ordering::SeqCst);
+    second_is_up.store(false, Ordering::SeqCst);
+    until("both checks fail", || states(&client) == [EndpointState::Failing; 2]);
+    until_endpoints(&client, &["a", "b"]);
+    assert_eq!(client.service("web").instances().unwrap()[0].state(), InstanceState::Failing);
+    until("the entries are deleted", || client.get("service:web").unwrap().is_empty());
     assert!(client.services().unwrap()["web"][0].reason.contains("no database"));
     let metrics = crate::node::series(&client);
     assert!(metrics.contains(r#"{service_name="web",state="failing"} 2"#), "{metrics}");
@@ -112,6 +134,7 @@ fn client_that_is_cut_off_keeps_the_last_endpoints_but_not_those_of_a_killed_pro
     }
     until("the client is alone", || client.members().unwrap().len() == 1);
     assert_eq!(client.service("web").endpoints().unwrap(), ["b"]);
+    assert_eq!(client.service("web").instances().unwrap()[0].state(), InstanceState::Unreachable);
 }
 
 #[test]

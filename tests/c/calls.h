@@ -107,6 +107,14 @@ static inline void never_called(void *user, const gossip_event *event) { (void)u
       OUT_ID(gossip_watch, gossip_service_register(it, "s", 1, "e", 1, 0, &out, NULL, 0)))         \
     X(gossip_service_pick,                                                                         \
       OUT_POINTER(gossip_bytes, gossip_bytes_free, gossip_service_pick(it, "s", 1, &out)))         \
+    X(gossip_service_pick_with,                                                                    \
+      OUT_POINTER(gossip_bytes, gossip_bytes_free,                                                 \
+                  gossip_service_pick_with(it, "s", 1, "k", 1, NULL, 0, NULL, 0, &out)))           \
+    X(gossip_service_instances,                                                                    \
+      OUT_POINTER(gossip_table, gossip_table_free, gossip_service_instances(it, "s", 1, &out)))    \
+    X(gossip_service_lost, OUT_NUMBER(int32_t, gossip_service_lost(it, "s", 1, "e", 1, &out)))     \
+    X(gossip_service_subscribe,                                                                    \
+      OUT_ID(gossip_sub, gossip_service_subscribe(it, "s", 1, never_called, NULL, NULL, &out)))    \
     X(gossip_service_endpoints,                                                                    \
       OUT_POINTER(gossip_table, gossip_table_free, gossip_service_endpoints(it, "s", 1, &out)))    \
     X(gossip_withdraw, return gossip_withdraw(it))                                                 \

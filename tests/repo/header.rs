@@ -146,6 +146,7 @@ fn header_constants_match_library() {
         ("GOSSIP_EVENT_HELD", kind::HELD),
         ("GOSSIP_EVENT_ASKED", kind::ASKED),
         ("GOSSIP_EVENT_OWNERS", kind::OWNERS),
+        ("GOSSIP_EVENT_SERVICE", kind::SERVICE),
         ("GOSSIP_EVENT_LEADER", kind::LEADER),
         ("GOSSIP_EVENT_INITIAL_DONE", kind::INITIAL_DONE),
         ("GOSSIP_EVENT_CLOSED", kind::CLOSED),

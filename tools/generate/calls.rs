@@ -27,6 +27,7 @@ const OPTIONAL: &[(&str, &[&str])] = &[
     ("gossip_wait_held", &["members"]),
     ("gossip_watch_key", &["key", "field"]),
     ("gossip_watch_node", &["name"]),
+    ("gossip_service_pick_with", &["key"]),
     ("gossip_owners", &["tag"]),
     ("gossip_owns", &["tag"]),
     ("gossip_owners_queue", &["tag"]),

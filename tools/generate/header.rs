@@ -9,7 +9,7 @@ use std::path::Path;
 use cbindgen::{Builder, Config, ItemType};
 
 /// The files of `src/ffi` in the header's order. Statuses and types come before them.
-pub const SECTIONS: [&str; 26] = [
+pub const SECTIONS: [&str; 27] = [
     "setting",
     "config",
     "config_load",
@@ -31,6 +31,7 @@ pub const SECTIONS: [&str; 26] = [
     "leader_job",
     "schedules",
     "services",
+    "discovery",
     "shared",
     "messages",
     "requests",

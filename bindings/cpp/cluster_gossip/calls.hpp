@@ -1193,6 +1193,60 @@ gossip_service_endpoints(gossip_node node, std::string_view name) {
     return owned<gossip_table>(c_out);
 }
 
+/// Like gossip_service_pick, among the endpoints that meet some conditions.
+inline result<std::string>
+gossip_service_pick_with(gossip_node node, std::string_view name, std::optional<bytes_view> key,
+        bytes_view tags, bytes_view exclude) {
+    gossip_bytes *c_out{};
+    const auto status = CLUSTER_GOSSIP_C(gossip_service_pick_with)(node, data(name), length(name),
+        data(key), length(key), data(tags), length(tags), data(exclude), length(exclude), &c_out);
+    if (status != GOSSIP_OK) return last_error(status);
+    return take_text(c_out);
+}
+
+/// Lists the members behind gossip_service_endpoints, one per row, ordered by endpoint.
+inline result<owned<gossip_table>>
+gossip_service_instances(gossip_node node, std::string_view name) {
+    gossip_table *c_out{};
+    const auto status = CLUSTER_GOSSIP_C(gossip_service_instances)(node, data(name), length(name),
+        &c_out);
+    if (status != GOSSIP_OK) return last_error(status);
+    return owned<gossip_table>(c_out);
+}
+
+/// Tells an HTTP or RPC client whether to stop waiting for a reply from an endpoint.
+inline result<std::int32_t>
+gossip_service_lost(gossip_node node, std::string_view name, std::string_view endpoint) {
+    std::int32_t c_lost{};
+    const auto status = CLUSTER_GOSSIP_C(gossip_service_lost)(node, data(name), length(name),
+        data(endpoint), length(endpoint), &c_lost);
+    if (status != GOSSIP_OK) return last_error(status);
+    return c_lost;
+}
+
+/// Subscribes a callback to GOSSIP_EVENT_SERVICE.
+template <class Callback>
+inline result<gossip_sub>
+gossip_service_subscribe(gossip_node node, std::string_view name, std::unique_ptr<Callback> user) {
+    gossip_sub c_out{};
+    const auto status = CLUSTER_GOSSIP_C(gossip_service_subscribe)(node, data(name), length(name),
+        &Callback::call, user.get(), &Callback::drop, &c_out);
+    if (status != GOSSIP_OK) return last_error(status);
+    [[maybe_unused]] const auto *owned_by_library = user.release();
+    return c_out;
+}
+
+/// Subscribes a queue, as gossip_service_subscribe; each event carries `event_tag`.
+inline result<gossip_sub>
+gossip_service_queue(gossip_node node, std::string_view name, gossip_queue queue,
+        std::uint64_t event_tag) {
+    gossip_sub c_out{};
+    const auto status = CLUSTER_GOSSIP_C(gossip_service_queue)(node, data(name), length(name),
+        queue, event_tag, &c_out);
+    if (status != GOSSIP_OK) return last_error(status);
+    return c_out;
+}
+
 /// Writes a shared value; the arguments are those of gossip_set_with.
 inline result<std::uint64_t>
 gossip_share(gossip_node node, std::string_view key, const c_string &type_url, bytes_view value,

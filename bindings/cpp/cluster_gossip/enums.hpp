@@ -146,6 +146,8 @@ enum class event_kind : std::uint32_t {
     merged = GOSSIP_EVENT_MERGED,
     /// The owners of some keys may have changed.
     owners = GOSSIP_EVENT_OWNERS,
+    /// The instances of a service have changed. The text is the name of the service.
+    service = GOSSIP_EVENT_SERVICE,
     /// Everything that existed when the subscription began has been reported.
     initial_done = GOSSIP_EVENT_INITIAL_DONE,
     /// The last event of a subscription: its node has left, has failed or was closed, or its watch

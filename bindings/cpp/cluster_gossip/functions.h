@@ -193,6 +193,11 @@
     X(gossip_withdraw) \
     X(gossip_service_pick) \
     X(gossip_service_endpoints) \
+    X(gossip_service_pick_with) \
+    X(gossip_service_instances) \
+    X(gossip_service_lost) \
+    X(gossip_service_subscribe) \
+    X(gossip_service_queue) \
     X(gossip_share) \
     X(gossip_share_plain) \
     X(gossip_shared_bool) \

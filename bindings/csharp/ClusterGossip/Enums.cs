@@ -401,6 +401,11 @@ namespace ClusterGossip
         Owners = 0x4000000,
 
         /// <summary>
+        /// The instances of a service have changed. The text is the name of the service.
+        /// </summary>
+        Service = 0x8000,
+
+        /// <summary>
         /// Everything that existed when the subscription began has been reported.
         /// </summary>
         InitialDone = 0x10000000,

@@ -162,6 +162,11 @@ impl Filter {
         Filter { kinds: kind::OWNERS, key, subject, ..Filter::default() }
     }
 
+    pub(in crate::runtime) fn service(name: &str) -> Filter {
+        let (subject, key) = (hub::Subject::Service, Some(name.to_owned()));
+        Filter { kinds: kind::SERVICE, key, subject, ..Filter::default() }
+    }
+
     /// Continues a member's journals behind the entry at `position`: the
     /// [sequence number](crate::Entry::seq) of the last entry that was handled.
     pub fn after(mut self, member: impl Into<String>, position: u64) -> Filter {

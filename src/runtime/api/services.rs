@@ -89,33 +89,6 @@ impl Drop for Registration {
     }
 }
 
-/// A client's view of a service. Its calls read local memory.
-#[derive(Clone, Debug)]
-pub struct Service {
-    node: Node,
-    name: String,
-}
-
-impl Service {
-    /// The next of the [`endpoints`](Service::endpoints), in turn.
-    ///
-    /// # Errors
-    /// `NotFound`: the service has no endpoint. `NotReady`: the node is not synced yet. Those of
-    /// [`Service::endpoints`].
-    pub fn pick(&self) -> Result<String> {
-        self.node.current_store(false)?.pick_endpoint(clock::now(), &self.name)
-    }
-
-    /// The distinct healthy endpoints, in order. If there are none, these are the endpoints whose
-    /// check fails, or else the last known ones.
-    ///
-    /// # Errors
-    /// `InvalidArgument`: the name. Those of [`Node::get`].
-    pub fn endpoints(&self) -> Result<Vec<String>> {
-        Ok(self.node.current_store(false)?.endpoints(clock::now(), &self.name)?.0)
-    }
-}
-
 /// Services.
 impl Node {
     /// Publishes `endpoint` under the service `name` while it is healthy.
@@ -150,11 +123,6 @@ impl Node {
             background::spawn("gossip-check", move || run_checks(&shared, &inner, check))?;
         }
         Ok(registration)
-    }
-
-    /// Finds the endpoints of the service `name`.
-    pub fn service(&self, name: &str) -> Service {
-        Service { node: self.clone(), name: name.to_owned() }
     }
 
     /// Begins an orderly shutdown. Call it at SIGTERM, before you close your servers.

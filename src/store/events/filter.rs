@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use crate::error::{Error, Result, Status};
 use crate::model::ListenOptions;
 use crate::model::event::kind;
+use crate::model::keys::check_name;
 use crate::store::members::owners::check_tag;
 use crate::store::merge::Merge;
 use crate::time::Time;
@@ -24,6 +25,8 @@ pub enum Subject {
     Merged(Merge),
     /// Possible changes of key ownership, among the members with the tag `key`.
     Owners,
+    /// Changes of the instances of the service `key`.
+    Service,
     /// The watch with this ID.
     Watch(u64),
     /// The messages on the topic `key`.
@@ -68,6 +71,11 @@ impl Filter {
         Filter { key: Some(topic.to_owned()), ..Filter::of(Subject::Topic(options)) }
     }
 
+    /// The filter for changes of a service's instances.
+    pub(crate) fn service(name: &str) -> Filter {
+        Filter { key: Some(name.to_owned()), ..Filter::of(Subject::Service) }
+    }
+
     pub(crate) fn is_listener(&self) -> bool {
         matches!(self.subject, Subject::Topic(_))
     }
@@ -87,6 +95,7 @@ impl Filter {
                 Err(Error::new(Status::InvalidArgument, text))
             }
             Subject::Owners => self.key.as_deref().map_or(Ok(()), check_tag),
+            Subject::Service => check_name("service", self.key.as_deref().unwrap_or_default()),
             _ => Ok(()),
         }
     }
@@ -98,6 +107,7 @@ impl Filter {
             Subject::Shared => self.kinds & (CHANGES | kind::NODE),
             Subject::Merged(_) => CHANGES | kind::MEMBERS,
             Subject::Owners => kind::OWNERS,
+            Subject::Service => kind::SERVICE,
             Subject::Watch(_) => self.kinds & (kind::WATCH | kind::NODE_STATE),
             Subject::Topic(_) => kind::MESSAGE,
         };

@@ -8,6 +8,7 @@
 //! entry, the entries. Callers may hold locks of the store. Nothing here logs, because a log line
 //! is an event itself.
 
+use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicI32, AtomicU32, AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock, Weak};
 
@@ -221,6 +222,23 @@ impl Hub {
         self.registry.note(note, kind::OWNERS, |sub| is_concerned(sub.filter.key.as_deref()));
     }
 
+    /// Offers `SERVICE` to the subscriptions of a service.
+    pub(in crate::store) fn service(&self, name: &str) {
+        let is_subscribed = |sub: &Sub| sub.filter.key.as_deref() == Some(name);
+        self.registry.note(|| service_note(name), kind::SERVICE, is_subscribed);
+    }
+
+    /// The services that have a subscription, among those that `is_wanted` accepts.
+    pub(in crate::store) fn services(&self, is_wanted: impl Fn(&str) -> bool) -> BTreeSet<String> {
+        if !self.registry.wants(kind::SERVICE) {
+            return BTreeSet::new();
+        }
+        let table = self.registry.table.read();
+        let subs = table.iter().filter(|sub| sub.filter.kinds & kind::SERVICE != 0);
+        let names = subs.filter_map(|sub| sub.filter.key.as_deref());
+        names.filter(|name| is_wanted(name)).map(str::to_owned).collect()
+    }
+
     /// Offers a new state of the node; `text` says why it changed.
     pub fn node_state(&self, state: i32, text: &str) {
         let note =
@@ -426,6 +444,9 @@ impl Hub {
         if filter.subject == Subject::Owners && self.is_synced() {
             queue.offer_note(ticket, &Note { kind: kind::OWNERS, ..Note::default() });
         }
+        if let (Subject::Service, Some(name)) = (filter.subject, &filter.key) {
+            queue.offer_note(ticket, &service_note(name));
+        }
         if !filter.initial {
             return Ok(());
         }
@@ -531,6 +552,10 @@ impl Hub {
             sub.queue.end(sub.ticket, &end);
         }
     }
+}
+
+fn service_note(name: &str) -> Note {
+    Note { kind: kind::SERVICE, text: name.into(), ..Note::default() }
 }
 
 impl Drop for Hub {

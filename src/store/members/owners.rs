@@ -14,11 +14,16 @@ use crate::model::{ClaimRef, Contact, LifeId, MemberStatus, ZONE_TAG};
 const MULTIPLIER: u64 = 2_685_821_657_736_338_717;
 
 /// The shifts of xorshift64*. They are linear, so key and name can each be shifted in advance.
-fn shifted(bytes: &[u8]) -> u64 {
+pub(in crate::store) fn shifted(bytes: &[u8]) -> u64 {
     let mut x = xxh64(bytes, 0);
     x ^= x >> 12;
     x ^= x << 25;
     x ^ x >> 27
+}
+
+/// The score of a name for a key, from their [`shifted`] hashes. The highest wins.
+pub(in crate::store) fn score_shifted(key: u64, name: u64) -> u64 {
+    (key ^ name).wrapping_mul(MULTIPLIER)
 }
 
 /// The shifted hashes of the names of a member: one for each unit of its weight.
@@ -32,7 +37,7 @@ fn names(id: &str, weight: u8) -> impl Iterator<Item = u64> {
 /// The score of a member for a key; the highest wins. `None` with the weight 0.
 pub fn score(key: &[u8], id: &str, weight: u8) -> Option<u64> {
     let key = shifted(key);
-    names(id, weight).map(|name| (key ^ name).wrapping_mul(MULTIPLIER)).max()
+    names(id, weight).map(|name| score_shifted(key, name)).max()
 }
 
 /// Whether a member with this status and contact may own keys among those with `tag`.
@@ -128,7 +133,7 @@ impl Ranking {
 
     fn standing(&self, key: u64, rival: &Rival) -> Standing {
         let scores = self.names[rival.names.clone()].iter();
-        let best = scores.fold(0, |best, name| best.max((key ^ name).wrapping_mul(MULTIPLIER)));
+        let best = scores.fold(0, |best, name| best.max(score_shifted(key, *name)));
         (best, Reverse(rival.order))
     }
 

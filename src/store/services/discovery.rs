@@ -1,23 +1,17 @@
 //! The client's side of a service: which endpoints it may call. Everything is read from memory.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
+use std::sync::Arc;
 use std::time::Duration;
 
+use super::cache::Registrant;
+use super::offer::{InstanceState, Offer, Pick};
+use super::published::Published;
 use crate::error::{Error, Result, Status, shown};
-use crate::lock::Mutex;
-use crate::model::EndpointState;
-use crate::model::event::Level;
-use crate::model::keys::{SERVICE_PREFIX, SERVICE_STATE_PREFIX, check_name};
+use crate::model::keys::check_name;
+use crate::model::{EndpointState, MemberStatus, is_loopback_endpoint};
 use crate::store::Store;
-use crate::store::entries::entry::EntryView;
 use crate::time::Time;
-
-/// How long a client that has lost sight of all endpoints keeps using them. It outlasts a short
-/// outage of the gossip network, and ends before their addresses are likely to be reused.
-const LAST_KNOWN_TTL: Duration = Duration::from_secs(300);
-
-/// Members that vanish together are declared dead within this time of each other.
-const DEATH_SPREAD: Duration = Duration::from_secs(30);
 
 /// One member's endpoint of a service.
 #[derive(Clone, Debug)]
@@ -33,163 +27,101 @@ pub struct ServiceEndpoint {
     pub reason: String,
     /// How long it has been in this state.
     pub age: Duration,
-}
-
-/// The services that this node has found endpoints of. No other lock is taken under this one.
-#[derive(Default)]
-pub(super) struct Clients(Mutex<BTreeMap<String, Client>>);
-
-struct Client {
-    /// Number of picks so far, plus an offset so that the nodes start at different endpoints.
-    turn: u64,
-    is_failing_open: bool,
-}
-
-/// The state, the endpoint and the reason in an entry under either of a service's keys.
-fn read(view: &EntryView) -> Option<(EndpointState, &str, &str)> {
-    if view.key().starts_with(SERVICE_PREFIX) {
-        return Some((EndpointState::Healthy, view.text()?, ""));
-    }
-    let mut lines = view.text()?.split('\n');
-    let word = lines.next()?;
-    let state = EndpointState::ALL.into_iter().find(|state| state.word() == word)?;
-    Some((state, lines.next()?, lines.next()?))
-}
-
-/// The entries that have the most preferred state among those that clients may call.
-fn best(mut views: Vec<EntryView>) -> Vec<EntryView> {
-    let state =
-        |view: &EntryView| read(view).map(|it| it.0).filter(|it| *it < EndpointState::Starting);
-    let best = views.iter().filter_map(state).min();
-    views.retain(|view| best.is_some() && state(view) == best);
-    views
-}
-
-/// The distinct endpoints in order. Several workers may share one.
-fn distinct(views: &[EntryView]) -> Vec<&str> {
-    let mut endpoints: Vec<&str> = views.iter().filter_map(|view| Some(read(view)?.1)).collect();
-    endpoints.sort_unstable();
-    endpoints.dedup();
-    endpoints
+    /// Whether it has ever been healthy. Clients never fail open to it otherwise.
+    pub was_healthy: bool,
 }
 
 impl Store {
-    /// The endpoints that a client should call, and whether they are healthy.
+    /// The instances that a client should call.
     ///
     /// # Errors
     /// `InvalidArgument`: the name.
-    pub fn endpoints(&self, now: Time, name: &str) -> Result<(Vec<String>, bool)> {
-        let (views, is_healthy) = self.offered(now, name)?;
-        let endpoints: Vec<String> = distinct(&views).into_iter().map(str::to_owned).collect();
-        if !endpoints.is_empty() {
-            self.note_use(name, is_healthy, 0);
-        }
-        Ok((endpoints, is_healthy))
+    pub(crate) fn instances(&self, now: Time, name: &str) -> Result<Arc<Offer>> {
+        check_name("service", name)?;
+        Ok(self.use_offer(now, name, 0).0)
     }
 
-    /// The next of [`Store::endpoints`], in turn.
+    /// The endpoint of one of the [`Store::instances`].
     ///
     /// # Errors
-    /// `NotFound`: there is none. `NotReady`: there is none, and the node is not synced.
-    pub fn pick_endpoint(&self, now: Time, name: &str) -> Result<String> {
-        let (views, is_healthy) = self.offered(now, name)?;
-        let endpoints = distinct(&views);
-        if endpoints.is_empty() {
-            self.check_synced()?;
-            let text = match self.service_endpoints(now, name).first() {
-                Some(one) => {
-                    format!("{} is withdrawn, because {}", shown(&one.endpoint), one.reason)
-                }
-                None => "no present member has registered it".to_owned(),
-            };
-            let text = format!("the service {} has no endpoint: {text}", shown(name));
-            return Err(Error::new(Status::NotFound, text));
-        }
-        let turn = self.note_use(name, is_healthy, 1);
-        Ok(endpoints[(turn % endpoints.len() as u64) as usize].to_owned())
-    }
-
-    /// The healthy endpoints. If there are none, it fails open: a check that fails everywhere, as
-    /// when a shared database is down, must not take down the requests that still work.
-    fn offered(&self, now: Time, name: &str) -> Result<(Vec<EntryView>, bool)> {
+    /// `NotFound`: no instance meets the conditions. `NotReady` instead if the node is not synced.
+    pub(crate) fn pick_endpoint(&self, now: Time, name: &str, pick: &Pick<'_>) -> Result<String> {
         check_name("service", name)?;
-        let mut healthy = self.get(now, None, &[SERVICE_PREFIX, name].concat(), false);
-        healthy.retain(|view| view.text().is_some());
-        if !healthy.is_empty() {
-            return Ok((healthy, true));
+        let (offer, turn) = self.use_offer(now, name, Offer::takes_turn(pick).into());
+        if let Some(url) = offer.pick(pick, turn) {
+            return Ok(url.to_owned());
         }
-        let (present, departed): (Vec<_>, Vec<_>) = self
-            .service_entries(now, name, true)
-            .into_iter()
-            .partition(|it| it.status.is_present());
-        let live = best(present);
-        // An endpoint may have recovered between the two reads.
-        let is_healthy = live.iter().any(|view| view.key().starts_with(SERVICE_PREFIX));
-        Ok((if live.is_empty() { self.last_known(now, departed) } else { live }, is_healthy))
-    }
-
-    /// The endpoints that this node lost sight of last, without a sign that they have ended.
-    fn last_known(&self, now: Time, mut departed: Vec<EntryView>) -> Vec<EntryView> {
-        let claim = |view: &EntryView| self.members.claim(view.entry.head().life.nonce);
-        let latest = departed.iter().filter_map(claim).map(|claim| claim.since).max();
-        let Some(latest) = latest.filter(|latest| now.since(*latest) < LAST_KNOWN_TTL) else {
-            return Vec::new();
+        self.check_synced()?;
+        let text = match offer.state() {
+            Some(_) => format!("has no endpoint {}", conditions(pick)),
+            None => format!("has no endpoint: {}", self.explain_empty_offer(now, name)),
         };
-        departed.retain(|view| {
-            claim(view).is_some_and(|it| it.is_cut_off() && latest.since(it.since) < DEATH_SPREAD)
-                && !self.members.is_banned(view.entry.head().life.nonce)
-        });
-        best(departed)
+        Err(Error::new(Status::NotFound, format!("the service {} {text}", shown(name))))
     }
 
-    /// The entries under both keys. Those under `service:` are read last, because an endpoint that
-    /// recovers sets that entry before it deletes the other.
-    fn service_entries(&self, now: Time, name: &str, departed: bool) -> Vec<EntryView> {
-        let get = |prefix: &str| self.get(now, None, &[prefix, name].concat(), departed);
-        [get(SERVICE_STATE_PREFIX), get(SERVICE_PREFIX)].concat()
-    }
-
-    /// Advances the turn by `picks` and returns it. Warns when the client starts to fail open.
-    fn note_use(&self, name: &str, is_healthy: bool, picks: u64) -> u64 {
-        let mut clients = self.services.clients.0.lock();
-        let client = match clients.get_mut(name) {
-            Some(client) => client,
-            None => {
-                let client = Client { turn: self.own.0 >> 32, is_failing_open: false };
-                clients.entry(name.to_owned()).or_insert(client)
-            }
+    fn explain_empty_offer(&self, now: Time, name: &str) -> String {
+        let Some(one) = self.service_endpoints(now, name).into_iter().next() else {
+            return "no present member has registered it".to_owned();
         };
-        client.turn += picks;
-        let was_failing_open = std::mem::replace(&mut client.is_failing_open, !is_healthy);
-        let turn = client.turn;
-        drop(clients);
-        if !is_healthy && !was_failing_open {
-            let text = format!(
-                "the service {} has no healthy endpoint, so this node uses the endpoints that are \
-                 failing or unreachable",
-                shown(name)
-            );
-            self.warn("service_unhealthy", Level::Warn, Status::NotFound, "store", &text);
+        let endpoint = shown(&one.endpoint);
+        if one.state == EndpointState::Healthy && is_loopback_endpoint(&one.endpoint) {
+            let remedy = "register it without a host, as in \"http://:8080\"";
+            return format!("{endpoint} is a loopback address on another host; {remedy}");
         }
-        turn
+        format!("{endpoint} is withdrawn, because {}", one.reason)
+    }
+
+    /// Whether a client should stop waiting for a reply from `url`, and ask another instance.
+    ///
+    /// A withdrawn endpoint is not lost, because its server still finishes its requests. Neither is
+    /// a last known endpoint, because no better instance exists.
+    pub(crate) fn is_endpoint_lost(&self, now: Time, name: &str, url: &str) -> Result<bool> {
+        check_name("service", name)?;
+        let offer = self.offer(now, name);
+        let has_live_instance = offer.state().is_some_and(|it| it != InstanceState::Unreachable);
+        if !has_live_instance || offer.urls().any(|offered| offered == url) {
+            return Ok(false);
+        }
+        let mut servers = self.registrants(now, name);
+        servers.retain(|it| Published::read(&it.view).is_some_and(|it| it.endpoint == url));
+        let statuses = || servers.iter().map(|it| it.member.status);
+        Ok(statuses().any(|it| it == MemberStatus::Dead)
+            && !statuses().any(MemberStatus::is_present))
     }
 
     /// The endpoint of each present member that has registered a service, ordered by member ID.
     pub fn service_endpoints(&self, now: Time, name: &str) -> Vec<ServiceEndpoint> {
-        let entries = self.service_entries(now, name, false);
-        let describe = |view: &EntryView| {
-            let ((state, endpoint, reason), head) = (read(view)?, view.entry.head());
-            let (endpoint, reason) = (endpoint.to_owned(), reason.to_owned());
-            let (member, age) = (head.life.id.as_str().to_owned(), now.since(head.written()));
-            Some((member.clone(), ServiceEndpoint { member, endpoint, state, reason, age }))
+        let describe = |it: &Registrant| {
+            let (published, head) = (Published::read(&it.view)?, it.view.entry.head());
+            Some(ServiceEndpoint {
+                member: head.life.id.as_str().to_owned(),
+                endpoint: published.endpoint.to_owned(),
+                state: published.state,
+                reason: published.reason.to_owned(),
+                age: now.since(head.written()),
+                was_healthy: published.was_healthy,
+            })
         };
-        entries.iter().filter_map(describe).collect::<BTreeMap<_, _>>().into_values().collect()
+        let all = self.registrants(now, name);
+        all.iter().filter(|it| it.member.status.is_present()).filter_map(describe).collect()
     }
 
     /// The names of the services that this node has registered or used.
     pub(crate) fn own_service_names(&self) -> BTreeSet<String> {
-        let mut names: BTreeSet<_> = self.services.clients.0.lock().keys().cloned().collect();
+        let mut names = self.used_service_names();
         names.extend(self.services.registrations.lock().iter().map(|it| it.name.clone()));
         names
+    }
+}
+
+/// The conditions of a pick that has found nothing, for its error.
+fn conditions(pick: &Pick<'_>) -> String {
+    let tags: Vec<_> = pick.tags.iter().map(|(name, value)| format!("{name}={value}")).collect();
+    let tags = format!("with the tags {}", shown(&tags.join(",")));
+    let excluded = format!("other than {}", shown(&pick.exclude.join(", ")));
+    match (pick.tags, pick.exclude) {
+        (_, []) => tags,
+        ([], _) => excluded,
+        _ => format!("{tags} {excluded}"),
     }
 }

@@ -5,8 +5,11 @@
 //!
 //! Locks: the list of registrations, then one registration, then those of a write.
 
+mod cache;
 mod discovery;
 mod health;
+pub(crate) mod offer;
+mod published;
 
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -37,7 +40,7 @@ pub(super) struct Services {
     registrations: Mutex<Vec<Arc<Registration>>>,
     /// The node's shutdown has begun, so no endpoint is published any more.
     is_stopping: AtomicBool,
-    clients: discovery::Clients,
+    clients: cache::Cache,
 }
 
 /// One endpoint of this node.
@@ -57,6 +60,8 @@ struct State {
     published: Option<(EndpointState, String, String)>,
     withdrawal: Option<Withdrawal>,
     is_ended: bool,
+    /// Clients fail open only to an endpoint that has been published as healthy.
+    was_healthy: bool,
 }
 
 /// When an endpoint was withdrawn for good.
@@ -108,6 +113,7 @@ impl Store {
             published: None,
             withdrawal: is_stopping.then_some(Withdrawal { at: now, seq: None }),
             is_ended: false,
+            was_healthy: false,
         });
         let registration = Arc::new(Registration { name: name.to_owned(), address, state });
         self.publish_endpoint(now, &registration, &mut registration.state.lock())?;
@@ -211,11 +217,12 @@ impl Store {
             let (type_url, value) = value::encode(Plain::Text(endpoint));
             self.set(now, &key, SetRequest::if_changed(type_url, &value))?;
             self.delete_reserved(now, &state_key)?;
+            state.was_healthy = true;
             self.log(Level::Info, TARGET, || {
                 format!("the service {} is published as {}", shown(&of.name), shown(endpoint))
             });
         } else {
-            let text = format!("{}\n{endpoint}\n{reason}", health.word());
+            let text = published::state_text(health, endpoint, reason, state.was_healthy);
             self.set_reserved_text(now, &state_key, Some(&text))?;
             self.delete_reserved(now, &key)?;
             if health < EndpointState::Starting {

@@ -1477,6 +1477,42 @@ namespace ClusterGossip.Interop
         internal static extern int gossip_service_endpoints(
             ulong node, byte* name, UIntPtr nameLen, IntPtr* @out);
 
+        /// <summary>
+        /// Like gossip_service_pick, among the endpoints that meet some conditions.
+        /// </summary>
+        [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
+        internal static extern int gossip_service_pick_with(
+            ulong node, byte* name, UIntPtr nameLen, byte* key, UIntPtr keyLen, byte* tags, UIntPtr
+            tagsLen, byte* exclude, UIntPtr excludeLen, IntPtr* @out);
+
+        /// <summary>
+        /// Lists the members behind gossip_service_endpoints, one per row, ordered by endpoint.
+        /// </summary>
+        [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
+        internal static extern int gossip_service_instances(
+            ulong node, byte* name, UIntPtr nameLen, IntPtr* @out);
+
+        /// <summary>
+        /// Tells an HTTP or RPC client whether to stop waiting for a reply from an endpoint.
+        /// </summary>
+        [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
+        internal static extern int gossip_service_lost(
+            ulong node, byte* name, UIntPtr nameLen, byte* endpoint, UIntPtr endpointLen, int*
+            lost);
+
+        /// <summary>Subscribes a callback to GOSSIP_EVENT_SERVICE.</summary>
+        [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
+        internal static extern int gossip_service_subscribe(
+            ulong node, byte* name, UIntPtr nameLen, IntPtr fn, byte* user, IntPtr drop, ulong*
+            @out);
+
+        /// <summary>
+        /// Subscribes a queue, as gossip_service_subscribe; each event carries `event_tag`.
+        /// </summary>
+        [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
+        internal static extern int gossip_service_queue(
+            ulong node, byte* name, UIntPtr nameLen, ulong queue, ulong eventTag, ulong* @out);
+
         /// <summary>Writes a shared value; the arguments are those of gossip_set_with.</summary>
         [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
         internal static extern int gossip_share(

@@ -189,6 +189,10 @@ export declare namespace gossip_withdraw {
 }
 export declare function gossip_service_pick(node: number, name: string): Buffer;
 export declare function gossip_service_endpoints(node: number, name: string): Row[];
+export declare function gossip_service_pick_with(node: number, name: string, key: string | Uint8Array | undefined, tags: string | Uint8Array, exclude: string | Uint8Array): Buffer;
+export declare function gossip_service_instances(node: number, name: string): Row[];
+export declare function gossip_service_lost(node: number, name: string, endpoint: string): number;
+export declare function gossip_service_queue(node: number, name: string, queue: number, eventTag: number | bigint): number;
 export declare function gossip_share(node: number, key: string, typeUrl: string, value: string | Uint8Array, ttlMs: number, flags: number | bigint): bigint;
 export declare function gossip_share_plain(node: number, key: string, valueKind: number | bigint, value: string | Uint8Array, ttlMs: number, flags: number | bigint): bigint;
 export declare function gossip_shared_bool(node: number, key: string): number;

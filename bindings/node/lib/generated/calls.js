@@ -151,6 +151,10 @@ exports.gossip_service_withdraw = gossip_service_withdraw;
 exports.gossip_withdraw = gossip_withdraw;
 exports.gossip_service_pick = gossip_service_pick;
 exports.gossip_service_endpoints = gossip_service_endpoints;
+exports.gossip_service_pick_with = gossip_service_pick_with;
+exports.gossip_service_instances = gossip_service_instances;
+exports.gossip_service_lost = gossip_service_lost;
+exports.gossip_service_queue = gossip_service_queue;
 exports.gossip_share = gossip_share;
 exports.gossip_share_plain = gossip_share_plain;
 exports.gossip_shared_bool = gossip_shared_bool;
@@ -399,6 +403,14 @@ const service_pick_ = declare("gossip_service_pick", "int32", ["uint64", "str", 
     "void *"]);
 const service_endpoints_ = declare("gossip_service_endpoints", "int32", ["uint64", "str",
     "size_t", "void *"]);
+const service_pick_with_ = declare("gossip_service_pick_with", "int32", ["uint64", "str",
+    "size_t", "void *", "size_t", "void *", "size_t", "void *", "size_t", "void *"]);
+const service_instances_ = declare("gossip_service_instances", "int32", ["uint64", "str",
+    "size_t", "void *"]);
+const service_lost_ = declare("gossip_service_lost", "int32", ["uint64", "str", "size_t", "str",
+    "size_t", "void *"]);
+const service_queue_ = declare("gossip_service_queue", "int32", ["uint64", "str", "size_t",
+    "uint64", "uint64", "void *"]);
 const share_ = declare("gossip_share", "int32", ["uint64", "str", "size_t", "str", "void *",
     "size_t", "int64", "uint32", "void *", "void *", "size_t"]);
 const share_plain_ = declare("gossip_share_plain", "int32", ["uint64", "str", "size_t", "int32",
@@ -1499,6 +1511,39 @@ function gossip_service_endpoints(node, name) {
     if (status !== 0)
         throw failure(status, (0, exports.gossip_last_error)(status));
     return takeTable(out0[0]);
+}
+function gossip_service_pick_with(node, name, key, tags, exclude) {
+    name = (0, convert_1.utf8)(name, "the name");
+    if (key !== undefined)
+        key = (0, convert_1.bytes)(key, "the key");
+    tags = (0, convert_1.bytes)(tags, "the tags");
+    exclude = (0, convert_1.bytes)(exclude, "the exclude");
+    const status = service_pick_with_(node, name, Buffer.byteLength(name), nonNull(key), key?.byteLength ?? 0, tags, tags.byteLength, exclude, exclude.byteLength, out0);
+    if (status !== 0)
+        throw failure(status, (0, exports.gossip_last_error)(status));
+    return takeBytes(out0[0]);
+}
+function gossip_service_instances(node, name) {
+    name = (0, convert_1.utf8)(name, "the name");
+    const status = service_instances_(node, name, Buffer.byteLength(name), out0);
+    if (status !== 0)
+        throw failure(status, (0, exports.gossip_last_error)(status));
+    return takeTable(out0[0]);
+}
+function gossip_service_lost(node, name, endpoint) {
+    name = (0, convert_1.utf8)(name, "the name");
+    endpoint = (0, convert_1.utf8)(endpoint, "the endpoint");
+    const status = service_lost_(node, name, Buffer.byteLength(name), endpoint, Buffer.byteLength(endpoint), out0);
+    if (status !== 0)
+        throw failure(status, (0, exports.gossip_last_error)(status));
+    return Number(BigInt.asIntN(32, out0[0]));
+}
+function gossip_service_queue(node, name, queue, eventTag) {
+    name = (0, convert_1.utf8)(name, "the name");
+    const status = service_queue_(node, name, Buffer.byteLength(name), queue, (0, convert_1.integer)(eventTag, 0, 2 ** 64, "the event_tag"), out0);
+    if (status !== 0)
+        throw failure(status, (0, exports.gossip_last_error)(status));
+    return Number(out0[0]);
 }
 function gossip_share(node, key, typeUrl, value, ttlMs, flags) {
     key = (0, convert_1.utf8)(key, "the key");

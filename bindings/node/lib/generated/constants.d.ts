@@ -171,6 +171,7 @@ export declare const Kind: {
     appended: number;
     merged: number;
     owners: number;
+    service: number;
     initial_done: number;
     closed: number;
     entries: number;

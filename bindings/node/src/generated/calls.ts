@@ -233,6 +233,14 @@ const service_pick_ = declare("gossip_service_pick", "int32", ["uint64", "str", 
   "void *"]);
 const service_endpoints_ = declare("gossip_service_endpoints", "int32", ["uint64", "str",
   "size_t", "void *"]);
+const service_pick_with_ = declare("gossip_service_pick_with", "int32", ["uint64", "str",
+  "size_t", "void *", "size_t", "void *", "size_t", "void *", "size_t", "void *"]);
+const service_instances_ = declare("gossip_service_instances", "int32", ["uint64", "str",
+  "size_t", "void *"]);
+const service_lost_ = declare("gossip_service_lost", "int32", ["uint64", "str", "size_t", "str",
+  "size_t", "void *"]);
+const service_queue_ = declare("gossip_service_queue", "int32", ["uint64", "str", "size_t",
+  "uint64", "uint64", "void *"]);
 const share_ = declare("gossip_share", "int32", ["uint64", "str", "size_t", "str", "void *",
   "size_t", "int64", "uint32", "void *", "void *", "size_t"]);
 const share_plain_ = declare("gossip_share_plain", "int32", ["uint64", "str", "size_t", "int32",
@@ -1397,6 +1405,44 @@ export function gossip_service_endpoints(node: number, name: string): Row[] {
   const status: number = service_endpoints_(node, name, Buffer.byteLength(name), out0);
   if (status !== 0) throw failure(status, gossip_last_error(status));
   return takeTable(out0[0]!);
+}
+
+export function gossip_service_pick_with(node: number, name: string,
+    key: string | Uint8Array | undefined, tags: string | Uint8Array,
+    exclude: string | Uint8Array): Buffer {
+  name = utf8(name, "the name");
+  if (key !== undefined) key = bytes(key, "the key");
+  tags = bytes(tags, "the tags");
+  exclude = bytes(exclude, "the exclude");
+  const status: number = service_pick_with_(node, name, Buffer.byteLength(name), nonNull(key),
+    key?.byteLength ?? 0, tags, tags.byteLength, exclude, exclude.byteLength, out0);
+  if (status !== 0) throw failure(status, gossip_last_error(status));
+  return takeBytes(out0[0]!);
+}
+
+export function gossip_service_instances(node: number, name: string): Row[] {
+  name = utf8(name, "the name");
+  const status: number = service_instances_(node, name, Buffer.byteLength(name), out0);
+  if (status !== 0) throw failure(status, gossip_last_error(status));
+  return takeTable(out0[0]!);
+}
+
+export function gossip_service_lost(node: number, name: string, endpoint: string): number {
+  name = utf8(name, "the name");
+  endpoint = utf8(endpoint, "the endpoint");
+  const status: number = service_lost_(node, name, Buffer.byteLength(name), endpoint,
+    Buffer.byteLength(endpoint), out0);
+  if (status !== 0) throw failure(status, gossip_last_error(status));
+  return Number(BigInt.asIntN(32, out0[0]!));
+}
+
+export function gossip_service_queue(node: number, name: string, queue: number,
+    eventTag: number | bigint): number {
+  name = utf8(name, "the name");
+  const status: number = service_queue_(node, name, Buffer.byteLength(name), queue,
+    integer(eventTag, 0, 2 ** 64, "the event_tag"), out0);
+  if (status !== 0) throw failure(status, gossip_last_error(status));
+  return Number(out0[0]!);
 }
 
 export function gossip_share(node: number, key: string, typeUrl: string,

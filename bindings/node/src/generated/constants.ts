@@ -199,6 +199,7 @@ export const Kind = {
   appended: 0x400000,
   merged: 0x800000,
   owners: 0x4000000,
+  service: 0x8000,
   initial_done: 0x10000000,
   closed: 0x20000000,
   entries: 0x7,

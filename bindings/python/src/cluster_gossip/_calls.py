@@ -1867,6 +1867,109 @@ def gossip_service_endpoints(node: Id, name: str | bytes) -> list[Row]:
     return data
 
 
+# Like gossip_service_pick, among the endpoints that meet some conditions.
+def gossip_service_pick_with(
+    node: Id,
+    name: str | bytes,
+    key: str | bytes | None,
+    tags: str | bytes,
+    exclude: str | bytes,
+) -> bytes:
+    library = load()
+    if type(name) is str:
+        name = name.encode()
+    elif type(name) is not bytes:
+        name = _marshal.c_bytes("the name", name)
+    if type(key) is str:
+        key = key.encode()
+    elif type(key) is not bytes and key is not None:
+        key = _marshal.c_bytes("the key", key)
+    if type(tags) is str:
+        tags = tags.encode()
+    elif type(tags) is not bytes:
+        tags = _marshal.c_bytes("the tags", tags)
+    if type(exclude) is str:
+        exclude = exclude.encode()
+    elif type(exclude) is not bytes:
+        exclude = _marshal.c_bytes("the exclude", exclude)
+    out = ctypes.c_void_p()
+    try:
+        status = library.gossip_service_pick_with(
+            node,
+            name,
+            len(name),
+            key,
+            len(key or b""),
+            tags,
+            len(tags),
+            exclude,
+            len(exclude),
+            out,
+        )
+        if status:
+            raise _marshal.error(status)
+        data = _marshal.copy_bytes(library.gossip_bytes_data, out)
+    finally:
+        library.gossip_bytes_free(out)
+    return data
+
+
+# Lists the members behind gossip_service_endpoints, one per row, ordered by endpoint.
+def gossip_service_instances(node: Id, name: str | bytes) -> list[Row]:
+    library = load()
+    if type(name) is str:
+        name = name.encode()
+    elif type(name) is not bytes:
+        name = _marshal.c_bytes("the name", name)
+    out = ctypes.c_void_p()
+    try:
+        status = library.gossip_service_instances(node, name, len(name), out)
+        if status:
+            raise _marshal.error(status)
+        data = _marshal.copy_rows(library, out)
+    finally:
+        library.gossip_table_free(out)
+    return data
+
+
+# Tells an HTTP or RPC client whether to stop waiting for a reply from an endpoint.
+def gossip_service_lost(node: Id, name: str | bytes, endpoint: str | bytes) -> int:
+    library = load()
+    if type(name) is str:
+        name = name.encode()
+    elif type(name) is not bytes:
+        name = _marshal.c_bytes("the name", name)
+    if type(endpoint) is str:
+        endpoint = endpoint.encode()
+    elif type(endpoint) is not bytes:
+        endpoint = _marshal.c_bytes("the endpoint", endpoint)
+    lost = ctypes.c_int32()
+    status = library.gossip_service_lost(node, name, len(name), endpoint, len(endpoint), lost)
+    if status:
+        raise _marshal.error(status)
+    return lost.value
+
+
+# Subscribes a queue, as gossip_service_subscribe; each event carries `event_tag`.
+def gossip_service_queue(
+    node: Id,
+    name: str | bytes,
+    queue: Id,
+    event_tag: int,
+    out: ctypes.c_uint64,
+) -> None:
+    library = load()
+    if type(name) is str:
+        name = name.encode()
+    elif type(name) is not bytes:
+        name = _marshal.c_bytes("the name", name)
+    if type(event_tag) is not int or not 0 <= event_tag < 1 << 30:
+        event_tag = _marshal.integer("event_tag", event_tag, ctypes.c_uint64)
+    status = library.gossip_service_queue(node, name, len(name), queue, event_tag, out)
+    if status:
+        raise _marshal.error(status)
+
+
 # Writes a shared value; the arguments are those of gossip_set_with.
 def gossip_share(
     node: Id,

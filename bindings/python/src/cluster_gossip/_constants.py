@@ -400,6 +400,8 @@ class Kind(IntFlag):
     MERGED = 0x800000
     #: The owners of some keys may have changed.
     OWNERS = 0x4000000
+    #: The instances of a service have changed. The text is the name of the service.
+    SERVICE = 0x8000
     #: Everything that existed when the subscription began has been reported.
     INITIAL_DONE = 0x10000000
     #: The last event of a subscription: its node has left, has failed or was closed, or its watch

@@ -673,6 +673,39 @@ FUNCTIONS: Dict[str, Tuple[Any, Tuple[Any, ...]]] = {
     "gossip_service_pick": (c_int32, (c_uint64, c_char_p, c_size_t, POINTER(c_void_p))),
     # Lists the distinct healthy endpoints of a service, in column 0 of a table.
     "gossip_service_endpoints": (c_int32, (c_uint64, c_char_p, c_size_t, POINTER(c_void_p))),
+    # Like gossip_service_pick, among the endpoints that meet some conditions.
+    "gossip_service_pick_with": (
+        c_int32,
+        (
+            c_uint64,
+            c_char_p,
+            c_size_t,
+            c_void_p,
+            c_size_t,
+            c_void_p,
+            c_size_t,
+            c_void_p,
+            c_size_t,
+            POINTER(c_void_p),
+        ),
+    ),
+    # Lists the members behind gossip_service_endpoints, one per row, ordered by endpoint.
+    "gossip_service_instances": (c_int32, (c_uint64, c_char_p, c_size_t, POINTER(c_void_p))),
+    # Tells an HTTP or RPC client whether to stop waiting for a reply from an endpoint.
+    "gossip_service_lost": (
+        c_int32,
+        (c_uint64, c_char_p, c_size_t, c_char_p, c_size_t, POINTER(c_int32)),
+    ),
+    # Subscribes a callback to GOSSIP_EVENT_SERVICE.
+    "gossip_service_subscribe": (
+        c_int32,
+        (c_uint64, c_char_p, c_size_t, c_void_p, c_void_p, c_void_p, POINTER(c_uint64)),
+    ),
+    # Subscribes a queue, as gossip_service_subscribe; each event carries `event_tag`.
+    "gossip_service_queue": (
+        c_int32,
+        (c_uint64, c_char_p, c_size_t, c_uint64, c_uint64, POINTER(c_uint64)),
+    ),
     # Writes a shared value; the arguments are those of gossip_set_with.
     "gossip_share": (
         c_int32,

@@ -152,9 +152,9 @@ pub(in crate::store) struct Note {
 }
 
 /// Kinds of which a new event replaces the waiting one, because only the latest counts.
-pub(super) const LATEST: [u32; 7] = {
+pub(super) const LATEST: [u32; 8] = {
     use kind::*;
-    [NODE_STATE, TOPOLOGY, CONSENSUS, HELD, ASKED, OWNERS, LEADER]
+    [NODE_STATE, TOPOLOGY, CONSENSUS, HELD, ASKED, OWNERS, LEADER, SERVICE]
 };
 
 /// One waiting event of one subscription.
