@@ -117,7 +117,7 @@ func (l entryList) first(known texts) (entry Entry, found bool, err error) {
 
 // row is a row of a table of the library. No caller needs more than the first three texts.
 type row struct {
-	texts  [3]string
+	texts  []string
 	number int64
 }
 
@@ -127,9 +127,12 @@ func takeTable(result *C.shim_result) ([]row, error) {
 	rows := make([]row, C.gossip_table_len(table))
 	var size C.size_t
 	for at := range rows {
-		for column := range rows[at].texts {
-			text := C.gossip_table_text(table, C.size_t(at), C.size_t(column), &size)
-			rows[at].texts[column] = C.GoStringN(text, C.int(size))
+		for column := C.size_t(0); ; column++ {
+			text := C.gossip_table_text(table, C.size_t(at), column, &size)
+			if text == nil {
+				break
+			}
+			rows[at].texts = append(rows[at].texts, C.GoStringN(text, C.int(size)))
 		}
 		rows[at].number = int64(C.gossip_table_number(table, C.size_t(at)))
 	}

@@ -148,35 +148,3 @@ func failureText(err error) string {
 	// Unlike err.Error, Sprint survives a nil pointer in a non-nil error.
 	return cmp.Or(fmt.Sprint(err), fmt.Sprintf("%T", err))
 }
-
-// Service finds the endpoints of a service. Its methods read the node's local state, and never wait
-// for the network.
-type Service struct {
-	node *Node
-	name string
-}
-
-// Service returns the named service, which need not have an endpoint yet. It costs nothing, so you
-// can call it for each request.
-func (n *Node) Service(name string) Service {
-	return Service{n, name}
-}
-
-// Pick returns the next of [Service.Endpoints], round robin. If there is none, it fails with
-// ErrNotFound, or with ErrNotReady while the node is not synced.
-func (s Service) Pick() (string, error) {
-	defer runtime.KeepAlive(s.node)
-	endpoint, err := gossip_service_pick(s.node.id, s.name)
-	return string(endpoint), err
-}
-
-// Endpoints returns the distinct healthy endpoints. If none is healthy, it fails open: it returns
-// the endpoints whose check fails, or else the last known endpoints.
-func (s Service) Endpoints() (endpoints []string, err error) {
-	defer runtime.KeepAlive(s.node)
-	rows, err := gossip_service_endpoints(s.node.id, s.name)
-	for _, row := range rows {
-		endpoints = append(endpoints, row.texts[0])
-	}
-	return endpoints, err
-}

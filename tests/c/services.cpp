@@ -100,6 +100,38 @@ TEST(service_is_found_while_its_registration_exists) {
     CHECK(client.try_close() && web.try_pick().status() == GOSSIP_ERR_CLOSED);
 }
 
+TEST(instances_are_listed_watched_and_picked_by_conditions) {
+    auto first = join(), second = join(*first.try_address());
+    CHECK(first.try_reconfigure("tags", "model=large"));
+    const auto web = second.service("web");
+    std::atomic<std::size_t> count{0};
+    const auto changes = web.try_on_change([&](const auto &all) noexcept { count = all.size(); });
+    const auto one = first.try_register_service("web", "first");
+    const auto two = second.try_register_service("web", "second");
+    CHECK_SOON(count == 2 && web.try_instances()->front().tags.count("model") == 1);
+    const auto it = web.try_instances()->front();
+    CHECK(it.url == "first" && it.state == "healthy" && it.tags.at("model") == "large");
+    CHECK(it.zone.empty() && it.member == *first.try_id());
+    cg::pick_options tagged, excluding, keyed;
+    tagged.tags = {{"model", "large"}};
+    excluding.exclude = {"first"};
+    keyed.key = "";
+    const auto owner = *web.try_pick(keyed);
+    for (int round = 0; round < 2; ++round) {
+        CHECK(*web.try_pick(tagged) == "first" && *web.try_pick(excluding) == "second");
+        CHECK(*web.try_pick(keyed) == owner);
+    }
+}
+
+TEST(c_lists_need_a_terminator_and_tags_need_a_value) {
+    const auto node = join();
+    gossip_bytes *out = nullptr;
+    CHECK(gossip_service_pick_with(node.raw(), "s", 1, nullptr, 0, nullptr, 0, "a", 1, &out) ==
+          invalid);
+    CHECK(gossip_service_pick_with(node.raw(), "s", 1, nullptr, 0, "a", 2, nullptr, 0, &out) ==
+          invalid);
+}
+
 TEST(registration_reports_failures_and_waits_for_its_check) {
     auto node = join();
     auto web = *node.try_register_service("web", "x", [] { return false; });
@@ -238,6 +270,8 @@ int main() {
     RUN(join_layers_variables_overrides_and_name);
     RUN(shared_text_is_parsed);
     RUN(service_is_found_while_its_registration_exists);
+    RUN(instances_are_listed_watched_and_picked_by_conditions);
+    RUN(c_lists_need_a_terminator_and_tags_need_a_value);
     RUN(registration_reports_failures_and_waits_for_its_check);
     RUN(forked_child_destroys_registration_and_job_without_waiting);
     RUN(schedule_refuses_bad_arguments_at_the_call);

@@ -4,6 +4,7 @@
 #define CLUSTER_GOSSIP_SERVICES_HPP
 
 #include "cluster_gossip/background.hpp"
+#include "cluster_gossip/discovery.hpp"
 
 namespace cluster_gossip {
 inline namespace CLUSTER_GOSSIP_FORM {
@@ -49,36 +50,6 @@ private:
     }
 
     std::unique_ptr<detail::background> it_;
-};
-
-/// Finds the endpoints of a service; made by node::service. Its methods read the node's local
-/// state, and never wait for the network.
-class service {
-public:
-    /// Returns the next of try_endpoints, round robin. If there is none, fails with
-    /// GOSSIP_ERR_NOT_FOUND, or with GOSSIP_ERR_NOT_READY while the node is not synced.
-    result<std::string> try_pick() const { return detail::c::gossip_service_pick(node_, name_); }
-    /// Lists the distinct healthy endpoints. If none is healthy, it fails open: it lists the
-    /// endpoints whose check fails, or else the last known endpoints.
-    result<std::vector<std::string>> try_endpoints() const {
-        const auto table = detail::c::gossip_service_endpoints(node_, name_);
-        if (!table) return table.error();
-        std::vector<std::string> all(gossip_table_len(table->get()));
-        for (std::size_t row = 0; row < all.size(); ++row)
-            all[row] = detail::text(gossip_table_text, table->get(), row, 0U);
-        return all;
-    }
-
-#define CLUSTER_GOSSIP_THROWING_SERVICE
-#include "cluster_gossip/throwing.hpp"
-
-private:
-    template <class N>
-    friend class serving;
-    service(gossip_node owner, std::string_view name) : node_(owner), name_(name) {}
-
-    gossip_node node_;
-    std::string name_;
 };
 
 /// Methods of node about services. N is node.

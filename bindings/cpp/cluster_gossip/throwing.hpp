@@ -448,11 +448,14 @@
 #ifdef CLUSTER_GOSSIP_THROWING_SERVICE
 #undef CLUSTER_GOSSIP_THROWING_SERVICE
 #if CLUSTER_GOSSIP_EXCEPTIONS
-    std::string pick() const {
-        return try_pick().value();
+    std::string pick(const pick_options &how = {}) const {
+        return try_pick(how).value();
     }
     std::vector<std::string> endpoints() const {
         return try_endpoints().value();
+    }
+    std::vector<instance> instances() const {
+        return try_instances().value();
     }
 #endif
 #endif

@@ -81,6 +81,9 @@ namespace ClusterGossip
         /// <summary>If set, these are the flags of a listener, and the key is its topic.</summary>
         internal uint? Listen { get; set; }
 
+        /// <summary>If set, only changes of the instances of this service.</summary>
+        internal string? Service { get; set; }
+
         /// <summary>
         /// Only changes of this native watch: a consensus or a delivery. 0 for those of a node.
         /// </summary>
@@ -101,6 +104,10 @@ namespace ClusterGossip
             if (Listen != null)
             {
                 return Calls.gossip_listen_queue(node, Key!, Listen.Value, queue, tag);
+            }
+            if (Service != null)
+            {
+                return Calls.gossip_service_queue(node, Service, queue, tag);
             }
             if (Watch != 0)
             {

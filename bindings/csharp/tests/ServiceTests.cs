@@ -61,6 +61,31 @@ namespace ClusterGossip.Tests
             nodes[0].RegisterService("web", "again").Dispose();
         }
 
+        public void InstancesAreListedWatchedAndPickedByConditions()
+        {
+            Node first = Open(new NodeSettings { Zone = "a", Name = "one" });
+            Node second = Open(first);
+            GossipService web = second.Service("web");
+            int[] counts = new int[2];
+            web.OnChange(all => counts[0] = all.Count);
+            web.OnChange(all => Task.FromResult(counts[1] = all.Count));
+            first.RegisterService("web", "first");
+            second.RegisterService("web", "second");
+            Until("the handlers have both", () => counts.All(count => count == 2));
+            GossipInstance it = web.Instances()[0];
+            Check.Equal($"first {first.Id} one a a healthy",
+                $"{it.Url} {it.Member} {it.Name} {it.Zone} {it.Tags["zone"]} {it.State}");
+            string owner = web.Pick("");
+            for (int round = 0; round < 2; round++)
+            {
+                Check.Equal("first", web.Pick(tags: it.Tags));
+                Check.Equal("second", web.Pick(exclude: new[] { it.Url }));
+                Check.Equal(owner, web.Pick(""));
+            }
+            second.WaitSynced(Patience);
+            Check.Throws<GossipNotFoundException>(() => web.Pick(exclude: web.Endpoints()));
+        }
+
         public void InvalidArgumentsFailAtTheCall()
         {
             Node node = Open();

@@ -38,12 +38,12 @@ exports.AttachedNode = void 0;
 const changes_1 = require("./changes");
 const consensus_1 = require("./consensus");
 const convert_1 = require("./convert");
+const discovery_1 = require("./discovery");
 const c = __importStar(require("./generated/calls"));
 const k = __importStar(require("./generated/constants"));
 const log_1 = require("./log");
 const messages_1 = require("./messages");
 const options_1 = require("./options");
-const services_1 = require("./services");
 const wait_1 = require("./wait");
 const OWNER_OPTIONS = { count: true, tag: true, zones: true };
 const byName = (rows) => Object.fromEntries(rows.map(([n, name = ""]) => [name, n]));
@@ -60,7 +60,7 @@ class AttachedNode extends messages_1.Messaging {
     }
     /** Finds the endpoints that members have registered under a service name. */
     service(name) {
-        return new services_1.Service(this.handle, name);
+        return new discovery_1.Service(this.handle, name);
     }
     /** Waits until `holders` (default: all members) have the write with this sequence number. */
     async waitHeld(seq, options = {}) {

@@ -4,6 +4,7 @@ export type { Abortable, Changes } from "./changes";
 export type * from "./cluster";
 export type { Sources } from "./config";
 export type * from "./consensus";
+export type { Instance, PickOptions, Service } from "./discovery";
 export { GossipError } from "./errors";
 export type { ErrorCode, Kind, MemberStatus, Merge, NodeState } from "./generated/constants";
 export type { Change, Entry, Member, Topology } from "./generated/records";
@@ -15,7 +16,7 @@ export type { ListenOptions, Reply, ReplyOf, RequestHandler, RequestOptions, Sen
 export { Node } from "./node";
 export type { MessageHandlers, MessageType } from "./readers";
 export type { Run, ScheduledJob, ScheduleOptions } from "./schedules";
-export type { HealthCheck, Registration, Service, ServiceOptions } from "./services";
+export type { HealthCheck, Registration, ServiceOptions } from "./services";
 export { leaveOnSignals } from "./signals";
 export type { Filter, ReadOptions, WriteOptions } from "./state";
 export type * from "./typed";

@@ -9,15 +9,6 @@ export interface ServiceOptions {
     /** `false` publishes the endpoint without connecting to it first, as is necessary behind NAT. */
     probe?: boolean;
 }
-/** A client's view of a service. Its calls read local memory. */
-export declare class Service {
-    private readonly node;
-    private readonly name;
-    /** Returns the next of the `endpoints`, in turn. Throws `NOT_FOUND` if there is none. */
-    pick(): string;
-    /** Lists the healthy endpoints. If there are none, it lists the failing or last known ones. */
-    endpoints(): string[];
-}
 /** This node's endpoint of a service. It keeps the process alive until it is withdrawn. */
 export declare class Registration {
     private readonly watch;

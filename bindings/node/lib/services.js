@@ -37,7 +37,7 @@ var __importDefault = (this && this.__importDefault) || function (mod) {
     return (mod && mod.__esModule) ? mod : { "default": mod };
 };
 Object.defineProperty(exports, "__esModule", { value: true });
-exports.Registration = exports.Service = void 0;
+exports.Registration = void 0;
 exports.registrationsOf = registrationsOf;
 exports.withdraw = withdraw;
 // Services: the library decides when an endpoint is published. This module only runs the checks.
@@ -50,25 +50,6 @@ const k = __importStar(require("./generated/constants"));
 const options_1 = require("./options");
 // Read now, because an application's tests may install fake timers later.
 const { setTimeout, clearTimeout } = node_timers_1.default;
-/** A client's view of a service. Its calls read local memory. */
-class Service {
-    node;
-    name;
-    /** @internal */
-    constructor(node, name) {
-        this.node = node;
-        this.name = name;
-    }
-    /** Returns the next of the `endpoints`, in turn. Throws `NOT_FOUND` if there is none. */
-    pick() {
-        return c.gossip_service_pick(this.node, this.name).toString();
-    }
-    /** Lists the healthy endpoints. If there are none, it lists the failing or last known ones. */
-    endpoints() {
-        return c.gossip_service_endpoints(this.node, this.name).map(([, endpoint = ""]) => endpoint);
-    }
-}
-exports.Service = Service;
 /** The registrations that have not ended, each with the handle of its node. */
 const registrations = new Map();
 /** @internal */

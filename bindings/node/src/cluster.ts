@@ -1,13 +1,13 @@
 import { type Abortable, Changes } from "./changes";
 import { Consensus, type ConsensusOptions } from "./consensus";
 import { choice, cStrings, integer } from "./convert";
+import { Service } from "./discovery";
 import * as c from "./generated/calls";
 import * as k from "./generated/constants";
 import type { Entry, Member } from "./generated/records";
 import { stopPrinting } from "./log";
 import { Messaging } from "./messages";
 import { checkOptions } from "./options";
-import { Service } from "./services";
 import type { ReadOptions } from "./state";
 import { WAIT_OPTIONS, waitFor, waitOnce, type WaitOptions } from "./wait";
 

@@ -20,25 +20,6 @@ export interface ServiceOptions {
   probe?: boolean;
 }
 
-/** A client's view of a service. Its calls read local memory. */
-export class Service {
-  /** @internal */
-  constructor(
-    private readonly node: number,
-    private readonly name: string,
-  ) {}
-
-  /** Returns the next of the `endpoints`, in turn. Throws `NOT_FOUND` if there is none. */
-  pick(): string {
-    return c.gossip_service_pick(this.node, this.name).toString();
-  }
-
-  /** Lists the healthy endpoints. If there are none, it lists the failing or last known ones. */
-  endpoints(): string[] {
-    return c.gossip_service_endpoints(this.node, this.name).map(([, endpoint = ""]) => endpoint);
-  }
-}
-
 /** The registrations that have not ended, each with the handle of its node. */
 const registrations = new Map<Registration, number>();
 

@@ -1054,6 +1054,50 @@ namespace ClusterGossip.Interop
             return result;
         }
 
+        /// <summary>
+        /// Like gossip_service_pick, among the endpoints that meet some conditions.
+        /// </summary>
+        internal static byte[] gossip_service_pick_with(Node node, string name, Bytes key,
+            Bytes tags, Bytes exclude)
+        {
+            int status = TryCalls.gossip_service_pick_with(node, name, key, tags, exclude,
+                out byte[] result);
+            Errors.Check(status);
+            return result;
+        }
+
+        /// <summary>
+        /// Lists the members behind gossip_service_endpoints, one per row, ordered by endpoint.
+        /// </summary>
+        internal static List<Row> gossip_service_instances(Node node, string name)
+        {
+            int status = TryCalls.gossip_service_instances(node, name, out List<Row> result);
+            Errors.Check(status);
+            return result;
+        }
+
+        /// <summary>
+        /// Tells an HTTP or RPC client whether to stop waiting for a reply from an endpoint.
+        /// </summary>
+        internal static int gossip_service_lost(Node node, string name, string endpoint)
+        {
+            int status = TryCalls.gossip_service_lost(node, name, endpoint, out int lost);
+            Errors.Check(status);
+            return lost;
+        }
+
+        /// <summary>
+        /// Subscribes a queue, as gossip_service_subscribe; each event carries `event_tag`.
+        /// </summary>
+        internal static ulong gossip_service_queue(Node node, string name, ulong queue,
+            ulong eventTag)
+        {
+            int status = TryCalls.gossip_service_queue(node, name, queue, eventTag,
+                out ulong result);
+            Errors.Check(ProcessEnd.HasClosed(status) ? 0 : status);
+            return result;
+        }
+
         /// <summary>Writes a shared value; the arguments are those of gossip_set_with.</summary>
         internal static ulong gossip_share(Node node, string key, string typeUrl, Bytes value,
             TimeSpan? ttl, uint flags)
@@ -2855,6 +2899,88 @@ namespace ClusterGossip.Interop
             }
             GC.KeepAlive(node);
             result = status == 0 ? Row.Read(resultRaw) : null!;
+            return status;
+        }
+
+        [MethodImpl(MethodImplOptions.NoInlining)]
+        internal static int gossip_service_pick_with(Node node, string name, Bytes key, Bytes tags,
+            Bytes exclude, out byte[] result)
+        {
+            Scratch scratch = Scratch.Current;
+            Arguments.RefuseNull(name == null, nameof(name));
+            Bytes nameUtf8 = scratch.Encode(0, name, "the name");
+            Arguments.RefuseNull(tags.IsNull, nameof(tags));
+            Arguments.RefuseNull(exclude.IsNull, nameof(exclude));
+            IntPtr resultRaw = default;
+            int status;
+            fixed (byte* nameAt = nameUtf8, keyAt = key, tagsAt = tags, excludeAt = exclude)
+            {
+                status = Native.gossip_service_pick_with(node.NativeId, nameAt,
+                    (UIntPtr)(uint)nameUtf8.Length, keyAt, (UIntPtr)(uint)key.Length, tagsAt,
+                    (UIntPtr)(uint)tags.Length, excludeAt, (UIntPtr)(uint)exclude.Length,
+                    &resultRaw);
+            }
+            GC.KeepAlive(node);
+            result = status == 0 ? TakeBytes(resultRaw) : null!;
+            return status;
+        }
+
+        [MethodImpl(MethodImplOptions.NoInlining)]
+        internal static int gossip_service_instances(Node node, string name, out List<Row> result)
+        {
+            Scratch scratch = Scratch.Current;
+            Arguments.RefuseNull(name == null, nameof(name));
+            Bytes nameUtf8 = scratch.Encode(0, name, "the name");
+            IntPtr resultRaw = default;
+            int status;
+            fixed (byte* nameAt = nameUtf8)
+            {
+                status = Native.gossip_service_instances(node.NativeId, nameAt,
+                    (UIntPtr)(uint)nameUtf8.Length, &resultRaw);
+            }
+            GC.KeepAlive(node);
+            result = status == 0 ? Row.Read(resultRaw) : null!;
+            return status;
+        }
+
+        [MethodImpl(MethodImplOptions.NoInlining)]
+        internal static int gossip_service_lost(Node node, string name, string endpoint,
+            out int lost)
+        {
+            Scratch scratch = Scratch.Current;
+            Arguments.RefuseNull(name == null, nameof(name));
+            Bytes nameUtf8 = scratch.Encode(0, name, "the name");
+            Arguments.RefuseNull(endpoint == null, nameof(endpoint));
+            Bytes endpointUtf8 = scratch.Encode(1, endpoint, "the endpoint");
+            int lostRaw = default;
+            int status;
+            fixed (byte* nameAt = nameUtf8, endpointAt = endpointUtf8)
+            {
+                status = Native.gossip_service_lost(node.NativeId, nameAt,
+                    (UIntPtr)(uint)nameUtf8.Length, endpointAt,
+                    (UIntPtr)(uint)endpointUtf8.Length, &lostRaw);
+            }
+            GC.KeepAlive(node);
+            lost = lostRaw;
+            return status;
+        }
+
+        [MethodImpl(MethodImplOptions.NoInlining)]
+        internal static int gossip_service_queue(Node node, string name, ulong queue,
+            ulong eventTag, out ulong result)
+        {
+            Scratch scratch = Scratch.Current;
+            Arguments.RefuseNull(name == null, nameof(name));
+            Bytes nameUtf8 = scratch.Encode(0, name, "the name");
+            ulong resultRaw = default;
+            int status;
+            fixed (byte* nameAt = nameUtf8)
+            {
+                status = Native.gossip_service_queue(node.NativeId, nameAt,
+                    (UIntPtr)(uint)nameUtf8.Length, queue, eventTag, &resultRaw);
+            }
+            GC.KeepAlive(node);
+            result = resultRaw;
             return status;
         }
 

@@ -28,6 +28,7 @@ from ._constants import (
     ReplyStatus,
     ViewChange,
 )
+from ._discovery import Instance, Service
 from ._dispatch import Subscription
 from ._error_classes import *
 from ._feeds import AsyncChanges, Changes
@@ -41,7 +42,7 @@ from ._node import Node
 from ._options import LiveSettings, Settings
 from ._records import Any, Ban, Change, Entry, Member, ReadValue, Roster, Topology, Value
 from ._schedules import Run, ScheduledJob
-from ._services import Registration, Service
+from ._services import Registration
 from ._settings import Setting, SettingValue, settings
 from ._termination import leave_on_signals
 from ._views import View
@@ -62,6 +63,7 @@ __all__ = [
     "Entry",
     "GossipError",
     "Holders",
+    "Instance",
     "Kind",
     "Lead",
     "LeaderJob",

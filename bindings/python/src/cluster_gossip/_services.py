@@ -8,6 +8,7 @@ import inspect
 from collections.abc import Callable
 
 from . import _calls, _constants, errors
+from ._discovery import Service
 from ._native import Unique
 from ._open_node import OpenNode
 from ._threads import in_background, on_own_thread, running_loop, start_task, start_thread
@@ -98,28 +99,6 @@ async def _run_on_loop(check: Check) -> str:
         return _error_of(await _with_timeout(result))
     except Exception as failure:  # noqa: BLE001 (published as the reason)
         return repr(failure)
-
-
-class Service:
-    """A client's view of a service. Made by :meth:`Node.service`. Its calls read local memory."""
-
-    def __init__(self, node: OpenNode, name: str) -> None:
-        self._node, self._name = node, name
-
-    def __repr__(self) -> str:
-        return f"<cluster_gossip.Service {self._name!r}>"
-
-    def pick(self) -> str:
-        """Returns the next of the :meth:`endpoints`, in turn, or raises :class:`NotFoundError`."""
-        return _calls.gossip_service_pick(self._node._id, self._name).decode()
-
-    def endpoints(self) -> list[str]:
-        """Returns the distinct healthy endpoints.
-
-        If none is healthy, these are the endpoints whose check fails, or else the last known ones.
-        """
-        rows = _calls.gossip_service_endpoints(self._node._id, self._name)
-        return [texts[0] for texts, _ in rows]
 
 
 class Services(OpenNode):
