@@ -4,6 +4,7 @@ using ClusterGossip;
 using ClusterGossip.Extensions.Hosting;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Http;
 
 namespace Microsoft.Extensions.DependencyInjection
 {
@@ -66,7 +67,8 @@ namespace Microsoft.Extensions.DependencyInjection
         /// </summary>
         /// <remarks>
         /// A request throws <see cref="System.Net.Http.HttpRequestException"/> if the service has
-        /// no endpoint. Add a retry handler first, so that each attempt picks an endpoint.
+        /// no endpoint. It moves to another instance if it cannot have been sent, or if it is
+        /// idempotent and got no reply. The order of the client's handlers does not matter.
         /// </remarks>
         /// <param name="builder">The client's builder.</param>
         /// <returns>The builder.</returns>
@@ -75,8 +77,11 @@ namespace Microsoft.Extensions.DependencyInjection
         {
             ArgumentNullException.ThrowIfNull(builder);
             string key = KeyOfAddedNode(builder.Services, null);
-            return builder.AddHttpMessageHandler(provider =>
-                new DiscoveryHandler(provider.GetRequiredKeyedService<NodeService>(key)));
+            void Add(HttpMessageHandlerBuilder handlers) => DiscoveryHandler.AddTo(
+                handlers, handlers.Services.GetRequiredKeyedService<NodeService>(key));
+            builder.Services.PostConfigure<HttpClientFactoryOptions>(
+                builder.Name, options => options.HttpMessageHandlerBuilderActions.Add(Add));
+            return builder;
         }
 
         /// <summary>Runs a job at set times on one replica. Each run has its own scope.</summary>
