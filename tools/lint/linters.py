@@ -28,9 +28,13 @@ SLOW_MODULES = (
     "benches/incidents/worker/",
     "benches/jobs/",
     "benches/servers/go/",
+    "bindings/go/gossipgrpc/",
+    "examples/router/",
 )
 # Only `make test-all` builds and lints these programs.
 SLOW_EXAMPLES = ("examples/basics/", "examples/opentelemetry/")
+# The output of protoc.
+GENERATED = ("_pb2.py", "_pb2.pyi", ".pb.go")
 CLANG_TIDY = ROOT / "build/venv-clang-tidy/bin/clang-tidy"
 TOOLS = ROOT / "build/venv-lint/bin"
 # For `dotnet format`, which needs a project. Most C# programs here are built without one.
@@ -217,7 +221,7 @@ def files_of_repository() -> Iterator[Path]:
             continue
         if name.startswith(left_out) and name.endswith(".go"):
             continue
-        if name not in unlinted:
+        if name not in unlinted and not name.endswith(GENERATED):
             yield Path(name)
 
 

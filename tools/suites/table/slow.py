@@ -164,6 +164,7 @@ def manual() -> list[Step]:
             f"{shown} bindings/csharp/",
         ),
         python("agent-page", f"{test}agent_page.py", "build build-rust", "nginx namespaces", shown),
+        python("router", f"{test}router.py", "build-go", "embedding", shown),
         python("testing-page", f"{test}testing_page.py", "build-go", "node", shown),
         python("examples", f"{test}examples.py", "build-go build-csharp build-rust", "node", shown),
         replace(
