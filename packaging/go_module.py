@@ -7,7 +7,6 @@ read git tags instead; docs/internals/releasing.md says how to make these.
 from __future__ import annotations
 
 import json
-import re
 import shutil
 import zipfile
 
@@ -22,9 +21,10 @@ def build_all() -> None:
     add_libraries()
     shutil.rmtree(DIST / "go", ignore_errors=True)
     native = sorted(path for path in LIB.iterdir() if path.suffix in (".a", ".h"))
-    own = [name for name in tracked("bindings/go") if not re.match("(pb|prom|protoactor)/", name)]
+    modules = ("gossipgrpc", "pb", "prom", "protoactor")
+    own = [name for name in tracked("bindings/go") if name.partition("/")[0] not in modules]
     write_module("", own, {f"lib/{path.name}": path for path in native})
-    for below in ("pb", "prom", "protoactor"):
+    for below in modules:
         write_module(f"/{below}", tracked(f"bindings/go/{below}"), {})
 
 

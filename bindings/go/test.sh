@@ -23,7 +23,7 @@ count() {
 
 formatted() {
     local unformatted
-    unformatted=$(gofmt -l . ../../examples/{cache,demo/go} ../../tests/conformance) &&
+    unformatted=$(gofmt -l . ../../examples/{cache,demo/go,router} ../../tests/conformance) &&
         [[ ! $unformatted ]] && return
     echo "not formatted (gofmt -w): $unformatted"
     return 1
@@ -40,13 +40,14 @@ tests() {
     fi
 }
 modules=(. ../../examples/{cache,demo/go} ../../tests/conformance/{peers,guests}/go)
-[[ ! ${TEST_ALL:-} ]] || modules+=(pb prom protoactor)
+[[ ! ${TEST_ALL:-} ]] || modules+=(gossipgrpc pb prom protoactor)
 for module in "${modules[@]}"; do
     count go vet -C "$module" -tags slow ./...
 done
 tests . ${TEST_ALL:+-race -tags slow} "$@"
 tests ../../examples/cache ${TEST_ALL:+-race} "$@"
 if [[ ${TEST_ALL:-} ]]; then
+    tests gossipgrpc "$@"
     tests pb -race "$@"
     tests prom -race "$@"
     # Without the race detector, because its dependencies would take longer to build than
