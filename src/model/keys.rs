@@ -159,6 +159,12 @@ pub const SERVICE_PREFIX: &str = "service:";
 /// The prefix of the keys that explain why an endpoint is withdrawn.
 pub const SERVICE_STATE_PREFIX: &str = "cluster:service/";
 
+/// The prefix of the keys that name a service for which a member's clients ask in vain.
+pub const WANTED_PREFIX: &str = "cluster:wanted/";
+
+/// The journal in which a member reports the error that has ended its application.
+pub const EXIT_JOURNAL: &str = "cluster:exit";
+
 /// The prefix of the keys by which members register a schedule.
 pub const SCHEDULE_PREFIX: &str = "cluster:schedule/";
 

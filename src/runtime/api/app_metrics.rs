@@ -47,8 +47,13 @@ impl AppMetrics {
     pub(super) fn read(store: &Store) -> AppMetrics {
         let now = clock::now();
         let with_endpoints = |name: String| (name.clone(), store.service_endpoints(now, &name));
+        let (mut names, wanted) = (store.own_service_names(), store.wanted_services(now));
+        names.extend(wanted.iter().cloned());
+        let mut services: Vec<_> = names.into_iter().map(with_endpoints).collect();
+        // The series of a retired service must end, or its alert would fire for ever.
+        services.retain(|(name, endpoints)| !endpoints.is_empty() || wanted.contains(name));
         AppMetrics {
-            services: store.own_service_names().into_iter().map(with_endpoints).collect(),
+            services,
             schedules: store.schedules((now, clock::wall_ms()), BTreeSet::new()),
         }
     }

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use crate::runtime::api::holders::Holders;
 use crate::runtime::api::loops::Loops;
+use crate::runtime::host::clock;
 use crate::runtime::task::node_core::Shared;
 
 /// The state that all handles of a node share. Dropping the last handle ends the node.
@@ -22,6 +23,9 @@ impl Handles {
 impl Drop for Handles {
     fn drop(&mut self) {
         if self.shared.is_own_process() {
+            if std::thread::panicking() {
+                self.shared.store.report_exit_error(clock::now(), "a panic");
+            }
             self.shared.abandon();
         } else {
             // Threads of the parent process may hold locks in the node, so it is never dropped.

@@ -81,6 +81,10 @@ impl Store {
     pub fn endpoints(&self, now: Time, name: &str) -> Result<(Vec<String>, bool)> {
         let (views, is_healthy) = self.offered(now, name)?;
         let endpoints: Vec<String> = distinct(&views).into_iter().map(str::to_owned).collect();
+        // A name that this node has never found may be an ordinary host that a client is testing.
+        if !is_healthy && self.services.clients.0.lock().contains_key(name) {
+            self.note_demand(now, name);
+        }
         if !endpoints.is_empty() {
             self.note_use(name, is_healthy, 0);
         }
@@ -93,6 +97,9 @@ impl Store {
     /// `NotFound`: there is none. `NotReady`: there is none, and the node is not synced.
     pub fn pick_endpoint(&self, now: Time, name: &str) -> Result<String> {
         let (views, is_healthy) = self.offered(now, name)?;
+        if !is_healthy {
+            self.note_demand(now, name);
+        }
         let endpoints = distinct(&views);
         if endpoints.is_empty() {
             self.check_synced()?;

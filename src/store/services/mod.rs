@@ -5,8 +5,13 @@
 //!
 //! Locks: the list of registrations, then one registration, then those of a write.
 
+mod demand;
 mod discovery;
+mod exit;
 mod health;
+#[cfg(test)]
+mod report_tests;
+mod state_age;
 
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -34,6 +39,8 @@ const ERROR_MAX: usize = 200;
 /// The services of a node.
 #[derive(Default)]
 pub(super) struct Services {
+    demand: demand::Demand,
+    running: exit::Running,
     registrations: Mutex<Vec<Arc<Registration>>>,
     /// The node's shutdown has begun, so no endpoint is published any more.
     is_stopping: AtomicBool,
@@ -138,6 +145,8 @@ impl Store {
 
     /// Withdraws the endpoints whose confirmation has expired. Call it about once a second.
     pub(crate) fn review_services(&self, now: Time) {
+        self.note_running(now);
+        self.publish_demand(now);
         for registration in self.services.registrations.lock().iter() {
             self.update_endpoint(now, registration, |_| {});
         }
@@ -174,6 +183,7 @@ impl Store {
 
     /// Removes a registration and its entries.
     pub fn deregister_service(&self, now: Time, registration: &Registration) {
+        self.note_running(now);
         let mut all = self.services.registrations.lock();
         if !std::mem::replace(&mut registration.state.lock().is_ended, true) {
             all.retain(|other| !std::ptr::eq(&**other, registration));
@@ -216,7 +226,8 @@ impl Store {
             });
         } else {
             let text = format!("{}\n{endpoint}\n{reason}", health.word());
-            self.set_reserved_text(now, &state_key, Some(&text))?;
+            let since = self.state_start(now, &state_key, health);
+            self.set_reserved_text(since, &state_key, Some(&text))?;
             self.delete_reserved(now, &key)?;
             if health < EndpointState::Starting {
                 self.warn_of_endpoint(of, &format!("is withdrawn, because {reason}"));
