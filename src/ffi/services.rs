@@ -12,7 +12,7 @@ use crate::ffi::support::input::{self, SETTINGS_MAX, bytes, out, sized_text};
 use crate::ffi::support::row::Row;
 use crate::runtime::api::watch::Watch;
 use crate::runtime::host::clock;
-use crate::store::services::offer::{InstanceState, Pick};
+use crate::store::services::offer::Pick;
 use crate::store::services::{CHECK_INTERVAL, CHECK_TIMEOUT};
 
 /// Flag of gossip_service_register: you confirm the endpoint's health with gossip_service_report.
@@ -155,7 +155,7 @@ pub unsafe extern "C" fn gossip_service_endpoints(
         let name = unsafe { sized_text("name", name, name_len, SETTINGS_MAX) }?;
         let object = handle::get::<NodeObject>(node.id)?;
         let offer = object.node.current_store(false)?.instances(clock::now(), name)?;
-        let is_healthy = offer.state() == Some(InstanceState::Healthy);
+        let is_healthy = offer.is_healthy();
         Ok(offer.urls().map(|endpoint| Row::new([endpoint, ""], is_healthy.into())).collect())
     })
 }

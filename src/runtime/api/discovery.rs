@@ -113,10 +113,8 @@ impl Service {
         // Holds no handle of the node, which would keep the node open.
         let (store, name) = (self.node.shared().store.clone(), self.name.clone());
         self.node.on_raw(Filter::service(&self.name), move |event| {
-            if event.kind == kind::SERVICE
-                && let Ok(offer) = store.instances(clock::now(), &name)
-            {
-                callback(offer.instances().to_vec());
+            if event.kind == kind::SERVICE {
+                callback(store.offer(clock::now(), &name).instances().to_vec());
             }
         })
     }

@@ -84,19 +84,20 @@ fn best(registrants: &[Registrant], own: IpAddr) -> Vec<Instance> {
 
 impl Store {
     /// The instances that a client may call now.
-    pub(in crate::store) fn offer(&self, now: Time, name: &str) -> Arc<Offer> {
+    pub(crate) fn offer(&self, now: Time, name: &str) -> Arc<Offer> {
         let mut all = self.services.clients.0.lock();
         self.refresh(&mut all, now, name).map(|it| it.offer.clone()).unwrap_or_default()
     }
 
     /// Like [`Store::offer`], for a caller that will use the endpoints. Advances the turn by
-    /// `picks` and returns it. Warns when the node starts to fail open.
-    pub(super) fn use_offer(&self, now: Time, name: &str, picks: u64) -> (Arc<Offer>, u64) {
+    /// `picks` and returns it. Warns when the node starts to fail open. `None` if the service has
+    /// never had an instance.
+    pub(super) fn use_offer(&self, now: Time, name: &str, picks: u64) -> Option<(Arc<Offer>, u64)> {
         let mut all = self.services.clients.0.lock();
-        let Some(cached) = self.refresh(&mut all, now, name) else { return Default::default() };
+        let cached = self.refresh(&mut all, now, name)?;
         cached.turn += picks;
         let (offer, turn) = (cached.offer.clone(), cached.turn);
-        let Some(state) = offer.state() else { return (offer, turn) };
+        let Some(state) = offer.state() else { return Some((offer, turn)) };
         let is_failing_open = state != InstanceState::Healthy;
         let was_failing_open = std::mem::replace(&mut cached.is_failing_open, is_failing_open);
         drop(all);
@@ -108,7 +109,7 @@ impl Store {
             );
             self.warn("service_unhealthy", Level::Warn, Status::NotFound, "store", &text);
         }
-        (offer, turn)
+        Some((offer, turn))
     }
 
     /// The names of the services of which this node has found an instance.

@@ -38,7 +38,12 @@ impl Store {
     /// `InvalidArgument`: the name.
     pub(crate) fn instances(&self, now: Time, name: &str) -> Result<Arc<Offer>> {
         check_name("service", name)?;
-        Ok(self.use_offer(now, name, 0).0)
+        let used = self.use_offer(now, name, 0);
+        // A name that this node has never found may be an ordinary host that a client is testing.
+        if used.as_ref().is_some_and(|(offer, _)| !offer.is_healthy()) {
+            self.note_demand(now, name);
+        }
+        Ok(used.unwrap_or_default().0)
     }
 
     /// The endpoint of one of the [`Store::instances`].
@@ -47,7 +52,11 @@ impl Store {
     /// `NotFound`: no instance meets the conditions. `NotReady` instead if the node is not synced.
     pub(crate) fn pick_endpoint(&self, now: Time, name: &str, pick: &Pick<'_>) -> Result<String> {
         check_name("service", name)?;
-        let (offer, turn) = self.use_offer(now, name, Offer::takes_turn(pick).into());
+        let picks = Offer::takes_turn(pick).into();
+        let (offer, turn) = self.use_offer(now, name, picks).unwrap_or_default();
+        if !offer.is_healthy() {
+            self.note_demand(now, name);
+        }
         if let Some(url) = offer.pick(pick, turn) {
             return Ok(url.to_owned());
         }

@@ -141,6 +141,10 @@ impl Offer {
         self.instances.first().map(Instance::state)
     }
 
+    pub(crate) fn is_healthy(&self) -> bool {
+        self.state() == Some(InstanceState::Healthy)
+    }
+
     /// Whether a pick is plain round robin, and so advances the turn.
     ///
     /// Other picks must not advance it. Suppose that A is down, and B is the only other endpoint.
