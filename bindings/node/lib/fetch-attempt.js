@@ -5,10 +5,8 @@ var __importDefault = (this && this.__importDefault) || function (mod) {
 };
 Object.defineProperty(exports, "__esModule", { value: true });
 exports.fetchError = exports.Attempt = void 0;
-// One attempt of `fetch`. Its errors do not say whether a request was sent, so this module follows
-// each attempt through the diagnostics channels of undici, which implements `fetch`.
-const node_async_hooks_1 = require("node:async_hooks");
-const node_diagnostics_channel_1 = require("node:diagnostics_channel");
+// One attempt of `fetch`. Its errors do not say whether a request was sent, so this module passes a
+// dispatcher that observes the request on its way to undici, which implements `fetch`.
 const node_timers_1 = __importDefault(require("node:timers"));
 // Read now, because an application's tests may install fake timers later.
 const { setTimeout, clearTimeout, setInterval, clearInterval, setImmediate } = node_timers_1.default;
@@ -16,32 +14,29 @@ const { setTimeout, clearTimeout, setInterval, clearInterval, setImmediate } = n
 const CONNECT_TIMEOUT_MS = 2000;
 /** The time between two checks of whether the instance is lost. */
 const POLL_INTERVAL_MS = 250;
-const current = new node_async_hooks_1.AsyncLocalStorage();
-const attempts = new WeakMap();
-(0, node_diagnostics_channel_1.subscribe)("undici:request:create", (message) => {
-    const attempt = current.getStore();
-    if (attempt?.onRequest())
-        attempts.set(message.request, attempt);
-});
-(0, node_diagnostics_channel_1.subscribe)("undici:client:sendHeaders", (message) => {
-    const { request, socket } = message;
-    attempts.get(request)?.onSend(socket);
-});
+/** Where all copies of undici in a process keep the result of `setGlobalDispatcher`. */
+const GLOBAL_DISPATCHER = Symbol.for("undici.globalDispatcher.2");
+/** Calls `observer` before each call of a handler's method. */
+function observe(handler, method, observer) {
+    const original = handler[method];
+    handler[method] = function (...values) {
+        observer();
+        return original?.apply(this, values);
+    };
+}
 class Attempt {
+    /** Whether a byte of the reply has arrived. A redirect is a reply too. */
+    hasReply = false;
     /** Whether the attempt was given up because its instance is lost. */
     isAbandoned = false;
-    // A replaced `fetch` publishes nothing, so its requests count as sent.
+    // A replaced `fetch` may ignore the dispatcher, so "new" counts as sent.
     stage = "new";
-    hasReadMore;
     resolveSent;
     connectTimer;
     controller = new AbortController();
     /** False only if the instance cannot have received the request. */
     get isSent() {
         return this.stage !== "connecting";
-    }
-    get hasReply() {
-        return this.stage === "redirected" || (this.hasReadMore?.() ?? false);
     }
     /** Resolves once the attempt counts as sent for good. Call it before `run`. */
     whenSent() {
@@ -52,34 +47,39 @@ class Attempt {
     async run(url, init, isLost) {
         const own = this.controller.signal;
         const signal = init.signal ? AbortSignal.any([init.signal, own]) : own;
+        const inner = init.dispatcher ?? Reflect.get(globalThis, GLOBAL_DISPATCHER);
+        const dispatcher = inner && this.observing(inner);
         const poll = isLost && setInterval(() => this.abandonIf(isLost), POLL_INTERVAL_MS);
         try {
-            return await current.run(this, () => fetch(url, { ...init, signal }));
+            return await fetch(url, { ...init, signal, dispatcher });
         }
         finally {
             clearInterval(poll);
             clearTimeout(this.connectTimer);
         }
     }
-    /** Returns whether this is the attempt's first request. A second one follows a redirect. */
-    onRequest() {
-        if (this.stage !== "new") {
-            if (this.hasReply)
-                this.stage = "redirected";
-            return false;
-        }
+    observing(inner) {
+        const dispatch = (options, handler) => {
+            if (this.stage === "new" && handler.onRequestStart) {
+                this.startConnecting();
+                observe(handler, "onRequestStart", () => this.markSent());
+            }
+            observe(handler, "onResponseStarted", () => (this.hasReply = true));
+            observe(handler, "onResponseStart", () => (this.hasReply = true));
+            return inner.dispatch(options, handler);
+        };
+        return { dispatch, isMockActive: inner.isMockActive };
+    }
+    startConnecting() {
         this.stage = "connecting";
         const expire = () => this.isSent || this.fail(`no connection within ${CONNECT_TIMEOUT_MS} ms`);
         // If the event loop was blocked, the connection may already be waiting for its turn.
         this.connectTimer = setTimeout(() => setImmediate(expire), CONNECT_TIMEOUT_MS);
-        return true;
-    }
-    onSend(socket) {
-        const { bytesRead } = socket;
-        this.hasReadMore = () => socket.bytesRead > bytesRead;
-        this.markSent();
     }
     markSent() {
+        // A connection that opens after the abort sends nothing, and the body has moved on.
+        if (this.controller.signal.aborted)
+            return;
         this.stage = "sent";
         this.resolveSent?.();
     }

@@ -1,8 +1,5 @@
-// One attempt of `fetch`. Its errors do not say whether a request was sent, so this module follows
-// each attempt through the diagnostics channels of undici, which implements `fetch`.
-import { AsyncLocalStorage } from "node:async_hooks";
-import { subscribe } from "node:diagnostics_channel";
-import type { Socket } from "node:net";
+// One attempt of `fetch`. Its errors do not say whether a request was sent, so this module passes a
+// dispatcher that observes the request on its way to undici, which implements `fetch`.
 import timers from "node:timers";
 
 // Read now, because an application's tests may install fake timers later.
@@ -12,25 +9,32 @@ const { setTimeout, clearTimeout, setInterval, clearInterval, setImmediate } = t
 const CONNECT_TIMEOUT_MS = 2000;
 /** The time between two checks of whether the instance is lost. */
 const POLL_INTERVAL_MS = 250;
+/** Where all copies of undici in a process keep the result of `setGlobalDispatcher`. */
+const GLOBAL_DISPATCHER = Symbol.for("undici.globalDispatcher.2");
 
-const current = new AsyncLocalStorage<Attempt>();
-const attempts = new WeakMap<object, Attempt>();
+type Handler = Record<string, ((...values: unknown[]) => unknown) | undefined>;
 
-subscribe("undici:request:create", (message) => {
-  const attempt = current.getStore();
-  if (attempt?.onRequest()) attempts.set((message as { request: object }).request, attempt);
-});
-subscribe("undici:client:sendHeaders", (message) => {
-  const { request, socket } = message as { request: object; socket: Socket };
-  attempts.get(request)?.onSend(socket);
-});
+interface Dispatcher {
+  readonly isMockActive?: boolean;
+  dispatch(options: object, handler: Handler): boolean;
+}
+
+/** Calls `observer` before each call of a handler's method. */
+function observe(handler: Handler, method: string, observer: () => void): void {
+  const original = handler[method];
+  handler[method] = function (...values) {
+    observer();
+    return original?.apply(this, values);
+  };
+}
 
 export class Attempt {
+  /** Whether a byte of the reply has arrived. A redirect is a reply too. */
+  hasReply = false;
   /** Whether the attempt was given up because its instance is lost. */
   isAbandoned = false;
-  // A replaced `fetch` publishes nothing, so its requests count as sent.
-  private stage: "new" | "connecting" | "sent" | "redirected" = "new";
-  private hasReadMore?: () => boolean;
+  // A replaced `fetch` may ignore the dispatcher, so "new" counts as sent.
+  private stage: "new" | "connecting" | "sent" = "new";
   private resolveSent?: () => void;
   private connectTimer?: NodeJS.Timeout;
   private readonly controller = new AbortController();
@@ -38,10 +42,6 @@ export class Attempt {
   /** False only if the instance cannot have received the request. */
   get isSent(): boolean {
     return this.stage !== "connecting";
-  }
-
-  get hasReply(): boolean {
-    return this.stage === "redirected" || (this.hasReadMore?.() ?? false);
   }
 
   /** Resolves once the attempt counts as sent for good. Call it before `run`. */
@@ -54,35 +54,40 @@ export class Attempt {
   async run(url: string, init: RequestInit, isLost?: () => boolean): Promise<Response> {
     const own = this.controller.signal;
     const signal = init.signal ? AbortSignal.any([init.signal, own]) : own;
+    const inner: unknown = init.dispatcher ?? Reflect.get(globalThis, GLOBAL_DISPATCHER);
+    const dispatcher = inner && this.observing(inner as Dispatcher);
     const poll = isLost && setInterval(() => this.abandonIf(isLost), POLL_INTERVAL_MS);
     try {
-      return await current.run(this, () => fetch(url, { ...init, signal }));
+      return await fetch(url, { ...init, signal, dispatcher } as RequestInit);
     } finally {
       clearInterval(poll);
       clearTimeout(this.connectTimer);
     }
   }
 
-  /** Returns whether this is the attempt's first request. A second one follows a redirect. */
-  onRequest(): boolean {
-    if (this.stage !== "new") {
-      if (this.hasReply) this.stage = "redirected";
-      return false;
-    }
+  private observing(inner: Dispatcher): Dispatcher {
+    const dispatch = (options: object, handler: Handler) => {
+      if (this.stage === "new" && handler.onRequestStart) {
+        this.startConnecting();
+        observe(handler, "onRequestStart", () => this.markSent());
+      }
+      observe(handler, "onResponseStarted", () => (this.hasReply = true));
+      observe(handler, "onResponseStart", () => (this.hasReply = true));
+      return inner.dispatch(options, handler);
+    };
+    return { dispatch, isMockActive: inner.isMockActive };
+  }
+
+  private startConnecting(): void {
     this.stage = "connecting";
     const expire = () => this.isSent || this.fail(`no connection within ${CONNECT_TIMEOUT_MS} ms`);
     // If the event loop was blocked, the connection may already be waiting for its turn.
     this.connectTimer = setTimeout(() => setImmediate(expire), CONNECT_TIMEOUT_MS);
-    return true;
-  }
-
-  onSend(socket: Socket): void {
-    const { bytesRead } = socket;
-    this.hasReadMore = () => socket.bytesRead > bytesRead;
-    this.markSent();
   }
 
   private markSent(): void {
+    // A connection that opens after the abort sends nothing, and the body has moved on.
+    if (this.controller.signal.aborted) return;
     this.stage = "sent";
     this.resolveSent?.();
   }

@@ -68,7 +68,7 @@ test("every request moves on from a refused connection", async (t) => {
 });
 
 test("the connect time is bounded", async (t) => {
-  // It never answers the TLS handshake. Without a bound, `fetch` would close the connection first.
+  // It never answers the TLS handshake.
   const sockets = [];
   const silent = net.createServer((socket) => sockets.push(socket.resume()));
   await once(silent.listen(0, "127.0.0.1"), "listening");
@@ -77,9 +77,11 @@ test("the connect time is bounded", async (t) => {
   const { call } = await fleet(t, url, (await serve(t, echo)).url);
   const alone = await fleet(t, url);
   const isTimeout = (error) => error.cause.message.startsWith("no connection within");
-  const failure = assert.rejects(alone.call(), isTimeout);
+  // undici queues further requests behind a handshake, and does not even try to connect.
+  const queued = { dispatcher: { dispatch: () => false } };
+  const failures = [{}, queued].map((init) => assert.rejects(alone.call(init), isTimeout));
   assert.equal(await call({ method: "POST" }), "POST / ");
-  await failure;
+  await Promise.all(failures);
 });
 
 test("only idempotent requests are sent again", async (t) => {
