@@ -78,13 +78,12 @@ namespace ClusterGossip.Tests
                 .AddCheck("untagged", () => HealthCheckResult.Unhealthy()));
             await host.StartAsync();
             Node node = NodeOf(host);
-            Until("clients fail open", () => node.Service("web").Endpoints().Count == 1);
-            Check.Equal("text", node.Service("web").Pick());
             Until("the warning has the reason", () =>
                 Logged.Any(line => line.Text.Contains("UnhealthyException: database: refused")));
-            Check.Equal(0, node.Get("service:web").Count);
+            Check.Equal(0, node.Service("web").Endpoints().Count);
             status = HealthStatus.Degraded;
             Until("it is healthy", () => node.Get("service:web").Count == 1);
+            Check.Equal("text", node.Service("web").Pick());
         }
 
         public async Task StoppingHostLogsNoFailedCheck()
