@@ -195,6 +195,11 @@
     X(gossip_withdraw_on_signals) \
     X(gossip_service_pick) \
     X(gossip_service_endpoints) \
+    X(gossip_service_pick_with) \
+    X(gossip_service_instances) \
+    X(gossip_service_lost) \
+    X(gossip_service_subscribe) \
+    X(gossip_service_queue) \
     X(gossip_share) \
     X(gossip_share_plain) \
     X(gossip_shared_bool) \

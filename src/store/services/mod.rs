@@ -6,8 +6,16 @@
 //! Locks: the list of registrations, then one registration, then those of a write.
 
 mod checks;
+mod cache;
+mod demand;
 mod discovery;
+mod exit;
 mod health;
+pub(crate) mod offer;
+mod published;
+#[cfg(test)]
+mod report_tests;
+mod state_age;
 
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -36,10 +44,12 @@ const ERROR_MAX: usize = 200;
 /// The services of a node.
 #[derive(Default)]
 pub(super) struct Services {
+    demand: demand::Demand,
+    running: exit::Running,
     registrations: Mutex<Vec<Arc<Registration>>>,
     /// The node's shutdown has begun, so no endpoint is published any more.
     is_stopping: AtomicBool,
-    clients: discovery::Clients,
+    clients: cache::Cache,
 }
 
 /// One endpoint of this node.
@@ -59,6 +69,8 @@ struct State {
     published: Option<(EndpointState, String, String)>,
     withdrawal: Option<Withdrawal>,
     is_ended: bool,
+    /// Clients fail open only to an endpoint that has been published as healthy.
+    was_healthy: bool,
 }
 
 /// When an endpoint was withdrawn for good.
@@ -116,6 +128,7 @@ impl Store {
             published: None,
             withdrawal: is_stopping.then_some(Withdrawal { at: now, seq: None }),
             is_ended: false,
+            was_healthy: false,
         });
         let registration = Arc::new(Registration { name: name.to_owned(), address, state });
         self.publish_endpoint(now, &registration, &mut registration.state.lock())?;
@@ -153,6 +166,8 @@ impl Store {
 
     /// Withdraws the endpoints whose confirmation has expired. Call it about once a second.
     pub(crate) fn review_services(&self, now: Time) {
+        self.note_running(now);
+        self.publish_demand(now);
         for registration in self.services.registrations.lock().iter() {
             self.update_endpoint(now, registration, |_| {});
         }
@@ -189,6 +204,7 @@ impl Store {
 
     /// Removes a registration and its entries.
     pub fn deregister_service(&self, now: Time, registration: &Registration) {
+        self.note_running(now);
         let mut all = self.services.registrations.lock();
         if !std::mem::replace(&mut registration.state.lock().is_ended, true) {
             all.retain(|other| !std::ptr::eq(&**other, registration));
@@ -227,12 +243,14 @@ impl Store {
             let (type_url, value) = value::encode(Plain::Text(endpoint));
             self.set(now, &key, SetRequest::if_changed(type_url, &value))?;
             self.delete_reserved(now, &state_key)?;
+            state.was_healthy = true;
             self.log(Level::Info, TARGET, || {
                 format!("the service {} is published as {}", shown(&of.name), shown(endpoint))
             });
         } else {
-            let text = format!("{}\n{endpoint}\n{reason}", health.word());
-            self.set_reserved_text(now, &state_key, Some(&text))?;
+            let text = published::state_text(health, endpoint, reason, state.was_healthy);
+            let since = self.state_start(now, &state_key, health);
+            self.set_reserved_text(since, &state_key, Some(&text))?;
             self.delete_reserved(now, &key)?;
             if health < EndpointState::Starting {
                 self.warn_of_endpoint(of, &format!("is withdrawn, because {reason}"));

@@ -115,6 +115,20 @@ def deployments() -> list[Step]:
             "app-servers",
             "README.md docs/services.md",
         ),
+        python(
+            "failover",
+            f"{test}failover.py",
+            "build-go",
+            "node namespaces",
+            f"tests/deployments/failover/ {GO} {NODE}",
+        ),
+        python(
+            "deploys",
+            f"{test}deploys.py",
+            "build-go",
+            "app-servers node namespaces",
+            f"tests/deployments/failover/ {test}failover.py {GO} {NODE}",
+        ),
         python("flags-service", f"{test}flags_service.py", "build", "app-servers", "examples/"),
         python(
             "reloads", f"{test}reloads.py", "build", "app-servers node pm2", f"{NODE} examples/"
@@ -164,6 +178,7 @@ def manual() -> list[Step]:
             f"{shown} bindings/csharp/",
         ),
         python("agent-page", f"{test}agent_page.py", "build build-rust", "nginx namespaces", shown),
+        python("router", f"{test}router.py", "build-go", "embedding", shown),
         python("testing-page", f"{test}testing_page.py", "build-go", "node", shown),
         python("examples", f"{test}examples.py", "build-go build-csharp build-rust", "node", shown),
         replace(
