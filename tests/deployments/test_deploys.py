@@ -9,6 +9,7 @@ import itertools
 import os
 import signal
 import subprocess
+import sys
 import threading
 
 import pytest
@@ -78,8 +79,17 @@ def build_go_server(folder):
     return [folder / "server"]
 
 
+def answers(network, host):
+    call = f"import http.client as h; c = h.HTTPConnection({network.address(host)!r}, 8000); "
+    call += "c.request('GET', '/'); c.getresponse()"
+    command = [*network.within(CLIENT), sys.executable, "-c", call]
+    return subprocess.run(command, check=False, capture_output=True).returncode == 0
+
+
 def until_called(loads, name):
-    until(f"all clients call {name}", lambda: all(name in it.results.copy().values() for it in loads))
+    until(
+        f"all clients call {name}", lambda: all(name in it.results.copy().values() for it in loads)
+    )
 
 
 @pytest.mark.parametrize("kind", COMMANDS)
@@ -87,6 +97,8 @@ def test_deploys_fail_no_idempotent_call_and_repeat_no_other(kind, clients, tmp_
     command = COMMANDS[kind] or build_go_server(tmp_path)
     with Network(4) as network:
         servers = {host: start(network, tmp_path, host, command, f"{host}") for host in SERVERS}
+        # The clients are not on a seed host, so their join would time out without a server.
+        until("the first server runs", lambda: answers(network, SERVERS[0]))
         callers = [start(network, tmp_path, CLIENT, client) for client in clients]
         for caller in callers:
             until("a server answers", lambda it=caller: "!" not in it.request("GET first -"))
