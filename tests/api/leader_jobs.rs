@@ -277,3 +277,28 @@ async fn async_job_can_be_spawned_and_ends_when_the_node_leaves() {
     node.leave_async().await.unwrap();
     job.await.unwrap().unwrap();
 }
+
+#[test]
+#[ignore = "slow"]
+fn async_job_is_reported_only_if_it_blocks_its_executor() {
+    let ([idle], [blocked]) = (cluster(), cluster());
+    let run = |node: &Node, work: &dyn Fn()| {
+        let job = node.run_as_leader_async("job", unvoted(), async |_| {
+            work();
+            pending::<Result<(), Error>>().await
+        });
+        tokio::runtime::Builder::new_current_thread().build().unwrap().block_on(job).unwrap();
+    };
+    scope(|threads| {
+        threads.spawn(|| run(&idle, &|| ()));
+        until_leader_is(&idle, &idle);
+        run(&blocked, &|| {
+            until_published(&blocked, "job_blocked");
+            blocked.leave_nowait().unwrap();
+        });
+        let entries = idle.get("cluster:warnings").unwrap();
+        let warnings = format!("{:?}", entries.first().map(|entry| entry.value()));
+        idle.leave_nowait().unwrap();
+        assert!(!warnings.contains("job_blocked"), "{warnings}");
+    });
+}

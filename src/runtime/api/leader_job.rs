@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use crate::error::{Error, Result};
 use crate::model::JobOptions;
+use crate::runtime::api::job_heartbeat::with_heartbeats;
 use crate::runtime::api::leader::{Candidate, Lead};
 use crate::runtime::api::node::{Node, next_subscription};
 use crate::runtime::api::turn::in_turn;
@@ -62,6 +63,9 @@ impl Node {
     /// [`Node::run_as_leader`] for async work, which is dropped when its term ends. Dropping this
     /// future drops the work, and then resigns.
     ///
+    /// If this future is not polled for 60 s, because its task or executor is blocked, the node
+    /// gives up its term. A job with a [watchdog](JobOptions::watchdog()) is exempt.
+    ///
     /// # Errors
     /// Those of [`Node::run_as_leader`].
     pub async fn run_as_leader_async<E: From<Error> + Display>(
@@ -108,11 +112,14 @@ impl LeaderJob {
         &self,
         mut work: impl AsyncFnMut(Lead<'_>) -> std::result::Result<(), E>,
     ) -> std::result::Result<(), E> {
-        while let Some(lead) = self.next_term_async().await? {
-            let outcome = catch_panic(async { lead.run(work(lead)).await.unwrap_or(Ok(())) }).await;
-            self.candidate.node.settle_run(&self.seat, lead.term, outcome)?;
-        }
-        Ok(())
+        let terms = async {
+            while let Some(lead) = self.next_term_async().await? {
+                let run = async { lead.run(work(lead)).await.unwrap_or(Ok(())) };
+                self.candidate.node.settle_run(&self.seat, lead.term, catch_panic(run).await)?;
+            }
+            Ok(())
+        };
+        with_heartbeats(&self.candidate.node, &self.seat, terms).await
     }
 
     /// Waits for the work of a job that was stopped.

@@ -2,11 +2,14 @@
 
 use std::future::Future;
 use std::sync::Arc;
+use std::time::Duration;
 
 use tokio::runtime::Handle;
+use tokio::sync::Notify;
 use tokio::task::JoinSet;
 
 use crate::lock::Mutex;
+use crate::runtime::host::panics;
 
 /// The helper tasks of a node.
 #[derive(Debug)]
@@ -31,6 +34,22 @@ impl Tasks {
         if let Some(set) = self.set.lock().as_mut() {
             set.spawn_on(task, &self.handle);
         }
+    }
+
+    /// A timer that any executor can await. It notifies at each `interval` until it is dropped.
+    #[allow(clippy::disallowed_methods, reason = "a timer for the application's executor")]
+    pub(crate) fn ticker(&self, interval: Duration) -> Arc<Notify> {
+        let ticks = Arc::new(Notify::new());
+        let weak = Arc::downgrade(&ticks);
+        self.spawn(async move {
+            loop {
+                tokio::time::sleep(interval).await;
+                let Some(ticks) = weak.upgrade() else { return };
+                // The waker is the application's, and its panic must not end the node.
+                let _ = panics::caught(|| ticks.notify_one());
+            }
+        });
+        ticks
     }
 
     /// Removes the tasks that have ended. Returns whether one of them panicked.
