@@ -76,6 +76,11 @@ impl Hosts {
             has_changed |= watch.settle(cx);
             self.watches.insert(host, watch);
         }
+        debug_assert!(self.retired.is_disjoint(&self.live), "a live host is not retired");
+        debug_assert!(
+            self.seeds.iter().all(|seed| self.watches.contains_key(seed)),
+            "each seed host is watched"
+        );
         self.probe(cx);
         has_changed
     }

@@ -60,8 +60,7 @@ impl Engine {
     /// Takes the saved elections, before the first candidacy. From then on, the engine reports
     /// changes with [`Action::SaveElections`](crate::engine::Action::SaveElections).
     pub fn restore_elections(&mut self, saved: SavedElections) {
-        self.cx.members.hosts.disk_id = saved.disk_id;
-        self.leases.restore(saved);
+        self.leases.restore(&mut self.cx, saved);
     }
 
     /// Handles the ID that the state directory has got at the first save.
@@ -74,7 +73,9 @@ impl Engine {
 
     /// Follows the hosts if an election or a wait depends on them, or is about to.
     pub(in crate::engine) fn review_hosts(&mut self, is_about_to: bool) {
-        let needs_seeds = is_about_to || self.deliveries.counts_hosts();
+        let needs_seeds = is_about_to
+            || self.deliveries.counts_hosts()
+            || self.leases.has_saved_retirement(&self.cx);
         let addresses = self.leases.watched_addresses().or_else(|| needs_seeds.then(BTreeSet::new));
         let Some(addresses) = addresses else { return };
         let seeds = match self.registry {
@@ -83,6 +84,7 @@ impl Engine {
         };
         let addresses = if self.registry.is_some() { BTreeSet::new() } else { addresses };
         self.update_hosts(|hosts, cx| hosts.review(cx, seeds, addresses));
+        self.leases.save_retirements(&mut self.cx);
     }
 
     /// Lets `update` change the hosts, and reviews the elections and waits if it returns true.

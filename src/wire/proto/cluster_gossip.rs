@@ -148,6 +148,24 @@ pub struct SavedElections {
     pub highest_term: u64,
     #[prost(message, repeated, tag = "3")]
     pub elections: ::prost::alloc::vec::Vec<SavedElection>,
+    #[prost(message, repeated, tag = "4")]
+    pub retirements: ::prost::alloc::vec::Vec<SavedRetirement>,
+}
+/// Whether an operator has declared a seed host gone.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct SavedRetirement {
+    /// The host's IP address.
+    #[prost(string, tag = "1")]
+    pub host: ::prost::alloc::string::String,
+    /// A hash of the seeds. The retirement does not apply to a node with other seeds.
+    #[prost(fixed64, tag = "2")]
+    pub seeds_hash: u64,
+    /// Counts the changes of this record, which all workers of a host may write.
+    #[prost(uint64, tag = "3")]
+    pub version: u64,
+    /// False once the host has returned.
+    #[prost(bool, tag = "4")]
+    pub is_retired: bool,
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct SavedElection {

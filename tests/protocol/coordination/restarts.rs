@@ -216,6 +216,29 @@ fn survivor_leads_once_the_lost_hosts_are_retired() {
 }
 
 #[test]
+fn retirement_survives_restarts_until_the_host_returns() {
+    for seed in seeds(3) {
+        let mut hosts = Hosts::running(seed, 3, 3, true);
+        (0..2).for_each(|node| hosts.world.lose_host(node));
+        hosts.require_no_leader();
+        let lost = [0, 1].map(|node| hosts.world.nodes[node].id.clone());
+        hosts.world.call(2, |engine, now| engine.retire(now, &lost)).unwrap();
+        assert_eq!(hosts.leader_after(10), 2, "seed {seed}");
+        hosts.world.kill(2);
+        let successor = hosts.start(2, 0);
+        assert_eq!(hosts.leader_after(20), successor, "seed {seed}");
+
+        // A process that does not campaign also notices the return.
+        hosts.world.kill(successor);
+        hosts.spawn(2, 0, Start::default());
+        (0..2).for_each(|host| _ = hosts.start(host, 0));
+        let leader = hosts.leader_after(30);
+        hosts.restart_cut_off(&[2]);
+        assert_eq!(hosts.leader_after(60), leader, "seed {seed}");
+    }
+}
+
+#[test]
 fn leader_with_the_votes_names_the_silent_seed_hosts_in_each_election() {
     for seed in seeds(3) {
         let mut hosts = Hosts::new(seed, 3, true);

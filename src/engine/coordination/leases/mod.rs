@@ -95,8 +95,20 @@ impl Leases {
     }
 
     /// Takes what the state directory holds. From then on, the elections save their changes.
-    pub(crate) fn restore(&mut self, saved: SavedElections) {
+    pub(crate) fn restore(&mut self, cx: &mut Context, saved: SavedElections) {
+        cx.members.hosts.disk_id = saved.disk_id;
         self.saved = Saved::new(saved);
+        cx.members.hosts.retired = self.saved.retired_hosts(cx).collect();
+    }
+
+    /// Whether the state directory lists a retired host, whose return this node must notice.
+    pub(crate) fn has_saved_retirement(&self, cx: &Context) -> bool {
+        self.saved.retired_hosts(cx).next().is_some()
+    }
+
+    /// Saves the changes of the retired hosts.
+    pub(crate) fn save_retirements(&mut self, cx: &mut Context) {
+        self.saved.save_retirements(cx);
     }
 
     /// The addresses whose hosts the elections with an automatic quorum depend on, besides the

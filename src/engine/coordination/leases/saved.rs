@@ -1,11 +1,20 @@
-//! What elections keep in the state directory: the highest term, and the hosts of the voters.
+//! What elections keep in the state directory: the highest term, the hosts of the voters, and the
+//! retired seed hosts.
+
+use std::net::IpAddr;
 
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::field::{ELECTIONS_MAX, is_plausible};
 use crate::engine::Action;
 use crate::engine::context::Context;
-use crate::wire::proto::cluster_gossip::{SavedElection, SavedElections, SavedVoters};
+use crate::engine::members::hosts::Host;
+use crate::wire::proto::cluster_gossip::{
+    SavedElection, SavedElections, SavedRetirement, SavedVoters,
+};
+
+/// Maximum number of saved retirements, far more than a cluster has seed hosts.
+const RETIREMENTS_MAX: usize = 256;
 
 /// This node's copy of the saved elections.
 #[derive(Debug, Default)]
@@ -49,7 +58,7 @@ impl Saved {
         term: u64,
         voters: Option<SavedVoters>,
     ) {
-        let Some(content) = &mut self.content else { return };
+        let Some(content) = &self.content else { return };
         if term <= content.highest_term && voters.is_none() {
             return;
         }
@@ -59,7 +68,39 @@ impl Saved {
             voters: Some(voters),
         };
         let elections = voters.map(election).into_iter().collect();
-        let change = SavedElections { disk_id: 0, highest_term: term, elections };
+        self.commit(cx, SavedElections { highest_term: term, elections, ..Default::default() });
+    }
+
+    /// The seed hosts that were retired and have not returned, unless the seeds have changed since.
+    pub(super) fn retired_hosts(&self, cx: &Context) -> impl Iterator<Item = IpAddr> {
+        let all = self.content.iter().flat_map(|content| &content.retirements);
+        all.filter(|it| it.is_retired && it.seeds_hash == seeds_hash(cx))
+            .filter_map(|it| it.host.parse().ok())
+    }
+
+    /// Saves the seed hosts that were retired or have returned. Otherwise the one host that is left
+    /// of three would lose its leader at each deployment.
+    pub(super) fn save_retirements(&mut self, cx: &mut Context) {
+        let Some(content) = &self.content else { return };
+        let (hosts, saved) = (&cx.members.hosts, Vec::from_iter(self.retired_hosts(cx)));
+        let change = |seed: &Host| {
+            let Host::Ip(ip) = seed else { return None };
+            let is_retired = hosts.retired.contains(ip);
+            (is_retired != saved.contains(ip)).then(|| {
+                let host = ip.to_string();
+                let old = content.retirements.iter().find(|old| old.host == host);
+                let version = old.map_or(0, |old| old.version.saturating_add(1));
+                SavedRetirement { host, seeds_hash: seeds_hash(cx), version, is_retired }
+            })
+        };
+        let retirements: Vec<_> = hosts.seeds.iter().filter_map(change).collect();
+        if !retirements.is_empty() {
+            self.commit(cx, SavedElections { retirements, ..Default::default() });
+        }
+    }
+
+    fn commit(&mut self, cx: &mut Context, change: SavedElections) {
+        let content = self.content.as_mut().expect("only a node with a state directory saves");
         content.merge_newer(change.clone());
         cx.actions.push_back(Action::SaveElections(Box::new(change)));
     }
@@ -79,6 +120,17 @@ impl SavedElections {
         }
         self.elections.sort_by_key(|saved| std::cmp::Reverse(version(saved)));
         self.elections.truncate(ELECTIONS_MAX);
+
+        // In a tie, the return wins, because a wrong retirement can produce a second leader.
+        let rank = |it: &SavedRetirement| (it.version, !it.is_retired);
+        for new in other.retirements {
+            let is_newer = |old: &SavedRetirement| old.host == new.host && rank(old) > rank(&new);
+            if !self.retirements.iter().any(is_newer) {
+                self.retirements.retain(|old| old.host != new.host);
+                self.retirements.insert(0, new);
+            }
+        }
+        self.retirements.truncate(RETIREMENTS_MAX);
     }
 }
 
@@ -94,7 +146,8 @@ mod tests {
         let (current, next) = (host("10.0.0.1:4711", 7), host("[fd00::2]:4711", 8));
         let voters = Some(SavedVoters { term: 1_700_000_000_000, changes: 2, current, next });
         let elections = vec![SavedElection { name: "cron".into(), seeds_hash: 9, voters }];
-        SavedElections { disk_id: 7, highest_term: 1_700_000_000_001, elections }
+        let retirements = Vec::new();
+        SavedElections { disk_id: 7, highest_term: 1_700_000_000_001, elections, retirements }
     }
 
     #[test]
@@ -114,5 +167,20 @@ mod tests {
         saved.merge_newer(late.clone());
         late.merge_newer(version_1());
         assert_eq!([saved, late], [version_1(), version_1()]);
+    }
+
+    #[test]
+    fn late_retirement_does_not_undo_a_return() {
+        let record = |version, is_retired| {
+            let host = "10.0.0.1".to_owned();
+            let retirements = vec![SavedRetirement { host, seeds_hash: 9, version, is_retired }];
+            SavedElections { retirements, ..Default::default() }
+        };
+        let mut saved = record(1, false);
+        for (version, is_newer) in [(0, false), (1, false), (2, true)] {
+            saved.merge_newer(record(version, true));
+            assert_eq!(saved.retirements.len(), 1);
+            assert_eq!(saved.retirements[0].is_retired, is_newer);
+        }
     }
 }
