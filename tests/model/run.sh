@@ -9,7 +9,8 @@ build() {
     rm -rf "$tree"
     mkdir -p "$tree/tests/model" "$tree"/src/{engine/coordination,engine/members,model}
     # Only the files that tools/suites/table lists as this suite's inputs.
-    for path in engine/coordination/leases engine/members/registry model/voters.rs time.rs; do
+    for path in engine/coordination/leases engine/members/{hosts,registry} model/voters.rs time.rs
+    do
         cp -R "$root/src/$path" "$tree/src/$path"
     done
     cp -R "$root"/tests/model/{Cargo.toml,Cargo.lock,src} "$tree/tests/model"

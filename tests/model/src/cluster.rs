@@ -5,7 +5,7 @@
 //!
 //! The guarantee's exceptions are assumptions of the model: only a process that has exited or is
 //! fenced counts as terminated, and a node that wins without a voter majority knows all
-//! participants.
+//! participants. [`crate::seeds`] checks the host rule, which replaces that last assumption.
 //!
 //! Every node may also exit without delegating, miss a delegation, and never roll back.
 
@@ -19,7 +19,6 @@ use crate::machine::{Machine, Quorum, Response, State, usable};
 use crate::model::{Delegation, LifeId, Voters, VotersVersion};
 use crate::quorum::{Evidence, is_sponsored};
 use crate::registry::Listing;
-use crate::rules::Role;
 use crate::time::Time;
 use crate::wire::frame::LeaseVerdict;
 
@@ -267,12 +266,8 @@ impl Scenario {
         // A node that has had voters gets no exception for bootstrapping while it is isolated.
         let is_isolated = node.has_had_voters && node.machine.voters().is_empty();
         let permit = node.listing.permit(cluster.now);
-        let mut evidence = Evidence {
-            may_bootstrap: true,
-            bars_recovery: !permit.has_reached_all(self.lease(at)),
-            needs_all: permit.role == Role::Unanimous,
-            ..Evidence::default()
-        };
+        let mut evidence =
+            Evidence { may_bootstrap: true, lease: self.lease(at), permit, ..Evidence::default() };
         for (n, other) in cluster.nodes.iter().enumerate() {
             if other.listing.is_terminated(cluster.now) && permit.has_reached_all(self.lease(n)) {
                 evidence.terminated.insert(life(n));

@@ -9,6 +9,8 @@ mod cluster;
 mod delegation;
 #[path = "../../../src/engine/coordination/leases/granter.rs"]
 mod granter;
+#[path = "../../../src/engine/members/hosts/rule.rs"]
+mod host_rule;
 #[path = "../../../src/engine/coordination/leases/machine.rs"]
 mod machine;
 mod progress;
@@ -17,6 +19,7 @@ mod quorum;
 mod registry;
 #[path = "../../../src/engine/members/registry/rules.rs"]
 mod rules;
+mod seeds;
 #[path = "../../../src/time.rs"]
 mod time;
 #[path = "../../../src/model/voters.rs"]
@@ -24,10 +27,21 @@ mod voters;
 
 /// The plain types that the included files import from the rest of the library.
 mod model {
-    pub use crate::voters::{Delegation, Voters, VotersVersion};
+    pub use crate::voters::{Delegation, VOTERS_MAX, Voters, VotersVersion};
 
     #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
     pub struct LifeId(pub u64);
+}
+
+mod engine {
+    pub mod members {
+        pub mod hosts {
+            pub(crate) use crate::host_rule as rule;
+        }
+        pub mod registry {
+            pub(crate) use crate::rules;
+        }
+    }
 }
 
 mod wire {
@@ -41,11 +55,14 @@ mod wire {
     }
 }
 
+use std::fmt::Debug;
+use std::hash::Hash;
 use std::process::ExitCode;
 
 use cluster::Action::{Campaign, Reconfigure, Send};
 use cluster::Fate::Delivered;
 use cluster::{Budget, Scenario};
+use seeds::Seeds;
 use stateright::{Checker, Expectation, HasDiscoveries, Model};
 
 /// Three voters, of which two campaign.
@@ -226,26 +243,45 @@ fn scenarios() -> Vec<(&'static str, Scenario)> {
     ]
 }
 
+/// Elections that start and restart on seed hosts, across a partition.
+fn seed_hosts() -> Vec<(&'static str, Seeds)> {
+    vec![
+        ("seeds-start", Seeds { hosts: 3, starts: 3, kills: 0, moves: 2, rounds: 3, ticks: 5 }),
+        ("seeds-restart", Seeds { hosts: 3, starts: 4, kills: 1, moves: 0, rounds: 4, ticks: 4 }),
+        ("seeds-tie", Seeds { hosts: 4, starts: 3, kills: 0, moves: 1, rounds: 3, ticks: 4 }),
+    ]
+}
+
+/// Prints the result of a scenario, and returns whether its properties hold.
+fn check<M>(name: &str, model: M) -> bool
+where
+    M: Model + std::marker::Send + Sync + 'static,
+    M::State: Clone + Debug + Hash + PartialEq + std::marker::Send + Sync,
+    M::Action: Clone + Debug + PartialEq,
+{
+    let checker = model.checker().finish_when(HasDiscoveries::AnyFailures).spawn_dfs().join();
+    let properties = checker.model().properties();
+    for property in properties.iter().filter(|p| p.expectation == Expectation::Always) {
+        if let Some(path) = checker.discovery(property.name) {
+            println!("{name}: violates {:?}: {:?}", property.name, path.into_actions());
+            return false;
+        }
+    }
+    checker.assert_properties();
+    println!("{name}: {} states", checker.unique_state_count());
+    true
+}
+
 fn main() -> ExitCode {
     let names: Vec<String> = std::env::args().skip(1).collect();
-    let mut chosen = scenarios();
-    chosen.extend(departures());
-    chosen.extend(returns());
-    chosen.extend(rollbacks());
-    chosen.retain(|(name, _)| names.is_empty() || names.iter().any(|wanted| wanted == name));
-    assert!(chosen.len() >= names.len(), "{names:?} contains an unknown scenario");
-    for (name, scenario) in chosen {
-        let checker =
-            scenario.checker().finish_when(HasDiscoveries::AnyFailures).spawn_dfs().join();
-        let properties = checker.model().properties();
-        for property in properties.iter().filter(|p| p.expectation == Expectation::Always) {
-            if let Some(path) = checker.discovery(property.name) {
-                println!("{name}: violates {:?}: {:?}", property.name, path.into_actions());
-                return ExitCode::FAILURE;
-            }
-        }
-        checker.assert_properties();
-        println!("{name}: {} states", checker.unique_state_count());
-    }
-    ExitCode::SUCCESS
+    let is_chosen = |name: &str| names.is_empty() || names.iter().any(|wanted| wanted == name);
+    let mut clusters: Vec<_> =
+        [scenarios(), departures(), returns(), rollbacks()].into_iter().flatten().collect();
+    let mut seeds = seed_hosts();
+    clusters.retain(|(name, _)| is_chosen(name));
+    seeds.retain(|(name, _)| is_chosen(name));
+    assert!(clusters.len() + seeds.len() >= names.len(), "{names:?} contains an unknown scenario");
+    let holds = clusters.into_iter().all(|(name, scenario)| check(name, scenario))
+        && seeds.into_iter().all(|(name, scenario)| check(name, scenario));
+    if holds { ExitCode::SUCCESS } else { ExitCode::FAILURE }
 }

@@ -201,7 +201,7 @@ def search() -> Step:
 
 def slow_checks() -> list[Step]:
     model = "tests/model/ src/engine/coordination/leases/ src/model/voters.rs src/time.rs"
-    model += " src/engine/members/registry/"
+    model += " src/engine/members/hosts/ src/engine/members/registry/"
     return [
         c_suite("c-valgrind", "valgrind", "build-valgrind"),
         c_suite("c-asan", "asan", "build-asan"),

@@ -1,7 +1,11 @@
-//! Decides whether a set of grants wins a round. The model checker compiles this file too.
+//! Decides who may start or renew a term, with seeds and with a registry. [`Evidence`] holds only
+//! facts, and [`Evidence::is_quorum`] draws every conclusion. The model checker runs it too.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
+use crate::engine::members::hosts::rule::{Presence, excludes_rival, keeps_rival_out};
+use crate::engine::members::registry::rules::{Permit, Role};
 use crate::model::{LifeId, Voters};
 
 /// Whether the voters that satisfy `agrees` are more than half of a set, or half of it including
@@ -21,12 +25,14 @@ pub(super) struct Evidence {
     pub participants: BTreeSet<LifeId>,
     /// Any lease that began before this node joined the election has expired.
     pub may_bootstrap: bool,
-    /// The registry or a silent host suggests that the election goes on behind a partition.
-    pub bars_recovery: bool,
-    /// Another side may elect a leader without the voters, so no number of grants is enough.
-    pub bars_majority: bool,
-    /// The others may count this node as terminated, so a majority is not enough.
-    pub needs_all: bool,
+    /// The longest lease of any participant.
+    pub lease: Duration,
+    /// What the registry's answers allow. The default applies without a registry.
+    pub permit: Permit,
+    /// Without a registry, the lists of hosts by which another side may start an election.
+    pub host_lists: Vec<Vec<Presence>>,
+    /// The seed hosts, if a majority of them may know nothing of the voters. Otherwise empty.
+    pub uncovered_seeds: Vec<Presence>,
 }
 
 impl Evidence {
@@ -36,7 +42,8 @@ impl Evidence {
     /// A majority of each set always can. So can all of its remaining voters, because scaling from
     /// A, B and C down to A must not stop the job. But A cannot tell whether B and C handed over to
     /// D before they terminated. Unless A is already the leader, it therefore also needs a grant
-    /// from every participant, and D refuses.
+    /// from every participant, and D refuses. In case D is behind a partition, A must also rule out
+    /// another side, by the registry or by the host lists.
     pub(super) fn is_quorum(
         &self,
         voters: &Voters,
@@ -44,9 +51,13 @@ impl Evidence {
         grants: impl Fn(LifeId) -> bool,
         has_majority: impl Fn(&[LifeId]) -> bool,
     ) -> bool {
+        debug_assert!(
+            self.permit == Permit::default() || self.host_lists.is_empty(),
+            "a registry replaces the host lists"
+        );
         let is_accounted_for = |life: &LifeId| grants(*life) || self.terminated.contains(life);
-        if self.bars_majority
-            || self.needs_all
+        if !keeps_rival_out(&self.uncovered_seeds)
+            || self.permit.role == Role::Unanimous
                 && !voters.sets().flatten().chain(&self.participants).all(is_accounted_for)
         {
             return false;
@@ -57,8 +68,10 @@ impl Evidence {
         let has_remaining_voters =
             voters.sets().all(|set| has_majority(set) || set.iter().all(is_accounted_for));
         let is_unanimous = self.participants.iter().all(|life| grants(*life));
+        let is_only_side = self.permit.has_reached_all(self.lease)
+            && self.host_lists.iter().all(|hosts| excludes_rival(hosts));
         has_remaining_voters
-            && (is_renewal || is_unanimous && !self.bars_recovery)
+            && (is_renewal || is_unanimous && is_only_side)
             && (self.may_bootstrap || !voters.is_empty())
     }
 }

@@ -15,10 +15,10 @@ use super::voter::Voter;
 use crate::engine::context::Context;
 use crate::engine::effects::Effect;
 use crate::engine::members::hosts::rule::{
-    Presence, excludes_rival, is_live_majority, keeps_rival_out,
+    Presence, covers_seeds, excludes_rival, is_live_majority,
 };
 use crate::engine::members::hosts::{EVIDENCE_TTL, Host};
-use crate::model::{LifeId, MemberStatus, VOTERS_MAX, Voters};
+use crate::model::{LifeId, MemberStatus, Voters};
 use crate::store::leaders::Candidate;
 use crate::time::Time;
 use crate::wire::proto::cluster_gossip::{SavedVoters, VoterHost};
@@ -26,16 +26,16 @@ use crate::wire::proto::cluster_gossip::{SavedVoters, VoterHost};
 /// Maximum number of hosts in a message, so that it stays a line of a log.
 const SHOWN_MAX: usize = 8;
 
-/// A list of hosts on which another side may lead.
+/// A list of hosts by which another side may start an election.
 #[derive(Debug)]
-pub(super) struct Doubt {
-    list: &'static str,
+pub(super) struct HostList {
+    name: &'static str,
     hosts: Vec<(Host, Presence)>,
 }
 
-impl Doubt {
-    fn of(list: &'static str, hosts: Vec<(Host, Presence)>) -> Option<Doubt> {
-        (!excludes_rival(&presences(&hosts))).then_some(Doubt { list, hosts })
+impl HostList {
+    pub(super) fn presences(&self) -> Vec<Presence> {
+        self.hosts.iter().map(|(_, presence)| *presence).collect()
     }
 
     /// The cause and the remedy, in words.
@@ -47,7 +47,7 @@ impl Doubt {
             "it cannot reach a majority of {}, and {}{} may have another leader; if they are gone \
              for good, pass their IP addresses to `cluster-gossip retire`, and remove them from \
              the seeds",
-            self.list,
+            self.name,
             shown.join(", "),
             if hidden.len() > SHOWN_MAX { " and others" } else { "" }
         )
@@ -61,10 +61,6 @@ fn states<'a>(
 ) -> Vec<(Host, Presence)> {
     let presence = |host| cx.members.hosts.lasting_presence(host, cx.now.back(age));
     hosts.into_iter().map(|host| (host.clone(), presence(host))).collect()
-}
-
-fn presences(hosts: &[(Host, Presence)]) -> Vec<Presence> {
-    hosts.iter().map(|(_, presence)| *presence).collect()
 }
 
 /// For each other seed host with live members: the one that was heard last, and when.
@@ -129,15 +125,26 @@ impl Voter {
         all.filter(|_| self.machine.voters().is_empty()).max_by_key(|it| (it.term, it.changes))
     }
 
-    /// Whether even a majority of the voters is not enough. Hosts must have been found for `age`.
-    /// `is_new`: this node has not watched them for that long, so it may have missed a reunion.
+    /// The seed hosts, if even a majority of the voters depends on them. Hosts must have been found
+    /// for `age`. `is_new`: this node has not watched them for that long, so it may have missed a
+    /// reunion, and they count as hidden.
     ///
     /// Suppose that A starts alone, and the seeds B and C refuse connections. They can start behind
     /// a partition at any time, and are then a majority. So A must stop when they fall silent.
-    pub(super) fn may_be_outvoted(&self, cx: &Context, age: Duration, is_new: bool) -> bool {
-        is_new && cx.members.hosts.seeds.len() > 1 && self.depends_on_seeds(cx, false)
-            || self.depends_on_seeds(cx, self.machine.round().is_some())
-                && !keeps_rival_out(&verified_seeds(cx, age))
+    pub(super) fn uncovered_seeds(
+        &self,
+        cx: &Context,
+        age: Duration,
+        is_new: bool,
+    ) -> Vec<Presence> {
+        let count = cx.members.hosts.seeds.len();
+        if is_new && count > 1 && self.depends_on_seeds(cx, false) {
+            vec![Presence::Hidden; count]
+        } else if self.depends_on_seeds(cx, self.machine.round().is_some()) {
+            verified_seeds(cx, age)
+        } else {
+            Vec::new()
+        }
     }
 
     /// Whether a majority of the seed hosts may know nothing of the voters. `is_counting`: the
@@ -155,12 +162,7 @@ impl Voter {
         let all: BTreeSet<Host> = self.machine.voters().iter().map(host).collect();
         let reached: BTreeSet<Host> =
             self.machine.voters().iter().filter(responds).map(host).collect();
-        // A leader that wins the tie needs no answers, so its voters may have restarted unnoticed.
-        let hosts = if 2 * reached.len() > all.len() { all } else { reached };
-        // Either of two hosts may go on alone, as long as the other keeps its state directory.
-        let wins_tie = seeds.len() <= 2 || hosts.contains(&seeds[0]);
-        let covers_seeds = 2 * hosts.len() + usize::from(wins_tie) > seeds.len().min(VOTERS_MAX);
-        !(self.is_established && covers_seeds)
+        !(self.is_established && covers_seeds(seeds, &all, &reached))
     }
 
     /// Probes the seed hosts that this node depends on, and has not heard for a third of
@@ -175,28 +177,31 @@ impl Voter {
         !contacts.is_empty()
     }
 
-    /// Why this node may not start a term without a majority of the voters, if it may not.
+    /// The lists that a term without a majority of the voters depends on.
     ///
     /// A host that was hidden less than a lease ago may have a leader whose entry has not arrived.
-    pub(super) fn doubt_of_recovery(&self, cx: &Context) -> Option<Doubt> {
+    pub(super) fn host_lists(&self, cx: &Context) -> Vec<HostList> {
         if cx.settings.has_registry() {
-            return None;
+            return Vec::new();
         }
         let age = self.peers.lease_max();
-        let of_candidates = || {
-            let addresses = participants(&self.peers).chain([cx.members.local().claim.address]);
-            let hosts: BTreeSet<Host> = addresses.map(|at| Host::Ip(at.ip())).collect();
-            Doubt::of("the candidates' hosts", states(cx, &hosts, age))
-        };
-        let of_saved = || {
-            let saved = self.newest_saved()?;
-            [&saved.current, &saved.next].into_iter().find_map(|set| {
-                let hosts = set.iter().filter_map(|host| self.saved_state(cx, host, age));
-                Doubt::of("the hosts of the voters before the restart", hosts.collect())
-            })
-        };
-        let of_seeds = Doubt::of("the seed hosts", states(cx, &cx.members.hosts.seeds, age));
-        of_seeds.or_else(of_candidates).or_else(of_saved)
+        let addresses = participants(&self.peers).chain([cx.members.local().claim.address]);
+        let candidates: BTreeSet<Host> = addresses.map(|at| Host::Ip(at.ip())).collect();
+        let mut lists = vec![
+            HostList { name: "the seed hosts", hosts: states(cx, &cx.members.hosts.seeds, age) },
+            HostList { name: "the candidates' hosts", hosts: states(cx, &candidates, age) },
+        ];
+        let saved = self.newest_saved().into_iter().flat_map(|it| [&it.current, &it.next]);
+        lists.extend(saved.map(|set| HostList {
+            name: "the hosts of the voters before the restart",
+            hosts: set.iter().filter_map(|host| self.saved_state(cx, host, age)).collect(),
+        }));
+        lists
+    }
+
+    /// The first list that leaves room for another side, for the `no_leader` warning.
+    pub(super) fn doubt_of_recovery(&self, cx: &Context) -> Option<HostList> {
+        self.host_lists(cx).into_iter().find(|list| !excludes_rival(&list.presences()))
     }
 
     fn saved_state(

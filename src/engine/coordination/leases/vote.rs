@@ -11,11 +11,14 @@ use super::granter::round_time;
 use super::machine::{Quorum, Round, State};
 use super::office::{Numbers, Office};
 use super::quorum::{Evidence, has_majorities};
+use super::rivals::HostList;
 use super::selection::{Intervals, Plan};
 use super::voter::Voter;
 use crate::engine::context::Context;
 use crate::engine::effects::Effect;
-use crate::model::{LeaderOptions, MemberStatus};
+use crate::engine::members::hosts::rule::keeps_rival_out;
+use crate::engine::members::registry::rules::Permit;
+use crate::model::{LeaderOptions, LifeId, MemberStatus};
 use crate::store::leaders::{Candidate, leader_of};
 use crate::time::Time;
 use crate::wire::frame::VotersStep;
@@ -40,6 +43,8 @@ pub(super) struct Vote {
     query_at: Time,
     /// When this node last probed the seed hosts.
     probed_at: Time,
+    /// The last leader that this node has seen as a non-voter, and when.
+    followed: Option<(LifeId, Time)>,
     /// Until when this node searches for the replacements of terminated voters.
     search_until: Time,
 }
@@ -77,25 +82,26 @@ impl Vote {
         self.joined_at + voter.peers.lease_max()
     }
 
-    /// Whether the registry suggests that this election already runs behind a partition.
-    fn awaits_registry(&self, cx: &Context, voter: &Voter) -> bool {
-        let (permit, lease) = (cx.members.registry.permit, voter.peers.lease_max());
-        let is_allowed = permit.has_reached_all(lease);
-        let timeout = cx.settings.voter_timeout;
-        !is_allowed && (timeout.is_zero() || cx.clocks.steady < self.joined_at + timeout)
+    fn permit(&self, cx: &Context) -> Permit {
+        let (permit, timeout) = (cx.members.registry.permit, cx.settings.voter_timeout);
+        let is_overdue = !timeout.is_zero() && self.joined_at + timeout <= cx.clocks.steady;
+        if is_overdue { permit.without_wait() } else { permit }
     }
 
     fn evidence(&self, cx: &Context, voter: &Voter) -> Evidence {
         let now = cx.clocks.steady;
         let leads = matches!(voter.machine.state(), State::Leading { .. });
-        let age = if leads { Duration::ZERO } else { voter.peers.lease_max() };
+        let lease = voter.peers.lease_max();
         let may_bootstrap = self.bootstrap_at(voter) <= now;
+        // Only a new term depends on the lists.
+        let lists = if leads { Vec::new() } else { voter.host_lists(cx) };
+        let age = if leads { Duration::ZERO } else { lease };
         Evidence {
             may_bootstrap,
-            bars_recovery: self.awaits_registry(cx, voter)
-                || !leads && voter.doubt_of_recovery(cx).is_some(),
-            bars_majority: voter.may_be_outvoted(cx, age, !leads && !may_bootstrap),
-            needs_all: cx.members.registry.needs_all(),
+            lease,
+            permit: self.permit(cx),
+            host_lists: lists.iter().map(HostList::presences).collect(),
+            uncovered_seeds: voter.uncovered_seeds(cx, age, !leads && !may_bootstrap),
             ..voter.peers.evidence(now)
         }
     }
@@ -289,9 +295,10 @@ impl Vote {
         }
         let now = cx.clocks.steady;
         let voters = voter.machine.voters();
-        let has_leader = leader_of(&voter.field.others).is_some();
+        let leader = leader_of(&voter.field.others);
         // A non-voter gets no renewals, so only the leader's entry tells it to wait.
-        if has_leader && !voters.contains(cx.me()) && !is_behind(voter) {
+        if let Some(leader) = leader.filter(|_| !voters.contains(cx.me()) && !is_behind(voter)) {
+            self.followed = Some((leader.life(), now));
             self.electable_since = None;
             return None;
         }
@@ -351,7 +358,10 @@ impl Vote {
         let Some(earliest) = earliest.filter(|_| office.may_campaign(cx, field)) else {
             return Time::NEVER;
         };
-        let (failed_term, last) = (office.failed_term(), machine.granter.holder());
+        // A non-voter's last grant can be older than the last term, and may have been to itself.
+        let followed = self.followed.filter(|(_, at)| machine.granter.free_at() <= *at);
+        let last = followed.map(|(leader, _)| leader).or(machine.granter.holder());
+        let failed_term = office.failed_term();
         let delay = match options.is_auto_quorum() {
             true if machine.voters().is_empty() => field.delay_by_age(cx),
             true => field.delay(cx, failed_term, last, |life| machine.voters().contains(life)),
@@ -382,7 +392,7 @@ impl Vote {
     fn lacks_only_seed_hosts(&self, cx: &Context, voter: &Voter) -> bool {
         let mut evidence = self.evidence(cx, voter);
         let is_present = |life| life == cx.me() || voter.peers.is_present(life);
-        std::mem::take(&mut evidence.bars_majority)
+        !keeps_rival_out(&std::mem::take(&mut evidence.uncovered_seeds))
             && voter.machine.could_win(&evidence, is_present)
     }
 
@@ -417,7 +427,9 @@ impl Vote {
             )
         } else if voters.is_empty() && cx.clocks.steady < self.bootstrap_at(voter) {
             format!("a new election must wait for one lease period, {:?}", voter.peers.lease_max())
-        } else if self.electable_since.is_none() && self.awaits_registry(cx, voter) {
+        } else if self.electable_since.is_none()
+            && !self.permit(cx).has_reached_all(voter.peers.lease_max())
+        {
             let obstacle = cx.members.registry.obstacle.as_deref();
             let why = obstacle.unwrap_or("the registry has not confirmed that yet");
             let what =

@@ -1,7 +1,12 @@
-//! When the members on one side of a partition know that no other side can start a term.
+//! When the members on one side of a partition know that no other side can start a term. The model
+//! checker compiles this file too.
+
+use std::collections::BTreeSet;
+
+use crate::model::VOTERS_MAX;
 
 /// What a node knows about one host of a list that all sides share, such as the seeds.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum Presence {
     /// It has a live member.
     Live,
@@ -26,6 +31,16 @@ pub(crate) fn excludes_rival(hosts: &[Presence]) -> bool {
 /// Whether a leader may stay, because the hidden hosts are too few to satisfy [`excludes_rival`].
 pub(crate) fn keeps_rival_out(hosts: &[Presence]) -> bool {
     !has_majority(hosts, Presence::Hidden)
+}
+
+/// Whether the voters span as many hosts as a majority of the seeds. `all` are the hosts of the
+/// voters, and `reached` are the hosts of those that respond.
+pub(crate) fn covers_seeds<H: Ord>(seeds: &[H], all: &BTreeSet<H>, reached: &BTreeSet<H>) -> bool {
+    // A leader that wins the tie needs no answers, so its voters may have restarted unnoticed.
+    let hosts = if 2 * reached.len() > all.len() { all } else { reached };
+    // Either of two hosts may go on alone, as long as the other keeps its state directory.
+    let wins_tie = seeds.len() <= 2 || hosts.contains(&seeds[0]);
+    2 * hosts.len() + usize::from(wins_tie) > seeds.len().min(VOTERS_MAX)
 }
 
 /// The first host breaks ties.

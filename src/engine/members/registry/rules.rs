@@ -69,6 +69,11 @@ impl Permit {
         self.reached_for.is_some_and(|time| time >= lease)
     }
 
+    /// The same permit after `voter_timeout`, which ends the wait for silent addresses.
+    pub(crate) fn without_wait(self) -> Permit {
+        Permit { role: self.role, ..Permit::default() }
+    }
+
     pub(crate) fn is_fenced(self) -> bool {
         matches!(self.role, Role::Fenced(_))
     }
