@@ -46,7 +46,7 @@ fn leave_during_pause(pause_ms: u32, delay_ms: u32) -> Scenario {
 }
 
 fn uplink(members: usize, bytes_per_second: u32) -> Scenario {
-    let drill = Drill::SaturateUplink { bytes_per_second };
+    let drill = Drill::SaturateUplink { bytes_per_second, workers: 1 };
     Scenario { workload: Workload::Messages, members, drill }
 }
 

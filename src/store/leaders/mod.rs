@@ -173,7 +173,7 @@ impl Seat {
     }
 
     /// Restarts the watchdog, if the work of `term` is still running.
-    pub(crate) fn report_progress(&self, steady: Time, term: u64) {
+    pub fn report_progress(&self, steady: Time, term: u64) {
         self.state.lock().work.report_progress(steady, term);
     }
 

@@ -20,14 +20,6 @@ const LAYOUTS: [[u8; 3]; 2] = [[2, 2, 2], [4, 1, 1]];
 /// Longer than the first backoffs, so that the previous leader is always ready again.
 const RUN_TIME: Duration = Duration::from_secs(5);
 
-fn start_job(world: &mut World, node: usize, options: JobOptions) -> Arc<Seat> {
-    let (seat, election) = (Arc::new(Seat::for_job(1, NAME, options)), options.election);
-    let clocks = world.nodes[node].clocks(world.now);
-    world.nodes[node].seats.push((seat.clone(), election));
-    world.call(node, |engine, now| engine.stand((now, clocks), seat.clone(), election)).unwrap();
-    seat
-}
-
 /// Lets the leader's job hang if it has a watchdog, and otherwise fail. Returns that leader.
 fn fail_once(seed: u64, world: &mut World, seats: &[Arc<Seat>], options: JobOptions) -> usize {
     let leader = the_leader(seed, world);
@@ -51,7 +43,7 @@ fn assert_replicas_rotate(auto_quorum: JobOptions) {
     for (seed, workers) in seeds(2).into_iter().flat_map(|seed| LAYOUTS.map(|it| (seed, it))) {
         for options in [auto_quorum, auto_quorum.quorum(4), auto_quorum.quorum(0)] {
             let mut world = Service::start(seed, workers, Shared::Address).world;
-            let seats: Vec<_> = (0..REPLICAS).map(|n| start_job(&mut world, n, options)).collect();
+            let seats: Vec<_> = (0..REPLICAS).map(|n| world.start_job(n, NAME, options)).collect();
             world.run(2 * SECOND);
             for _ in 0..2 {
                 let leaders = [(); REPLICAS].map(|()| fail_once(seed, &mut world, &seats, options));
@@ -70,4 +62,31 @@ fn failing_job_reaches_every_replica_before_it_repeats() {
 #[test]
 fn hanging_job_reaches_every_replica_before_it_repeats() {
     assert_replicas_rotate(JobOptions::new().lease(SECOND).retry().watchdog(RUN_TIME));
+}
+
+/// A returning non-voter can meet the other voters before the leader, and campaign in vain. Its
+/// last grant is then to itself, although it has had no turn.
+#[test]
+fn non_voter_keeps_its_turn_after_a_vain_campaign() {
+    let options = JobOptions::new().lease(SECOND).retry();
+    for seed in seeds(4) {
+        let mut world = Service::start(seed, [4, 1, 1], Shared::Address).world;
+        let seats: Vec<_> = (0..REPLICAS).map(|n| world.start_job(n, NAME, options)).collect();
+        world.run(2 * SECOND);
+        let mut tried: BTreeSet<_> =
+            (2..REPLICAS).map(|_| fail_once(seed, &mut world, &seats, options)).collect();
+        let leader = the_leader(seed, &world);
+        tried.insert(leader);
+        let last = (0..REPLICAS).find(|node| !tried.contains(node)).unwrap();
+        world.partition(&[last]);
+        world.run(30 * SECOND);
+        world.cuts.join();
+        world.cuts.one_way(leader, last);
+        world.cuts.one_way(last, leader);
+        world.run(60 * SECOND);
+        world.heal();
+        world.run(5 * SECOND);
+        assert_eq!(fail_once(seed, &mut world, &seats, options), leader, "seed {seed}");
+        assert_eq!(the_leader(seed, &world), last, "seed {seed}");
+    }
 }

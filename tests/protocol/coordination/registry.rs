@@ -9,7 +9,7 @@ use cluster_gossip::model::event::kind;
 use cluster_gossip::time::Time;
 use gossip_sim::faults::dns::{self, Incident};
 use gossip_sim::run::{MS, SECOND, must, seeds, status};
-use gossip_sim::world::{Network, REGISTRY, Start, World};
+use gossip_sim::world::{Firewall, Network, REGISTRY, Start, World};
 
 use super::leaders::{NAME, check, elected, succession, the_leader};
 use crate::helpers::{listen, taken};
@@ -396,7 +396,7 @@ fn firewall_that_forges_resets_gives_no_second_leader_without_tcp_probes() {
         world.base.tcp_probes = false;
         (0..3).for_each(|_| _ = start(&mut world));
         world.run(LONG);
-        world.cuts.rejects = true;
+        world.cuts.firewall = Firewall::Resets;
         world.partition(&[2]);
         world.cuts.put(3, 2);
         start(&mut world);

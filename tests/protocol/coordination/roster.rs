@@ -7,7 +7,7 @@ use cluster_gossip::RosterRule;
 use cluster_gossip::config::settings::Settings;
 use gossip_sim::checks::roster::{Host, Hosts, KEY};
 use gossip_sim::run::{MS, SECOND, must, seeds};
-use gossip_sim::world::{Network, Start, World};
+use gossip_sim::world::{Firewall, Network, Start, World};
 
 struct Cluster {
     seed: u64,
@@ -415,7 +415,7 @@ fn rejecting_firewall_splits_a_roster_unless_it_is_strict() {
         .flat_map(|seed| [RosterRule::Majority, RosterRule::Strict].map(|rule| (seed, rule)))
     {
         let mut cluster = Cluster::new(seed, 3, rule);
-        cluster.world.cuts.rejects = true;
+        cluster.world.cuts.firewall = Firewall::Resets;
         cluster.world.partition(&[0]);
         cluster.run(25 * SECOND);
         assert_eq!(cluster.list(1), [1, 2], "seed {seed}");

@@ -10,7 +10,7 @@ use cluster_gossip::model::{NodeState, SealMode};
 use cluster_gossip::store::members::owners::Choice;
 use gossip_sim::checks::shared::{read, write};
 use gossip_sim::run::{MS, SECOND, seeds};
-use gossip_sim::world::{Latency, Start, World};
+use gossip_sim::world::{Firewall, Latency, Start, World};
 
 use crate::helpers::{address_of, deployment, noise, start_with, until_whole, warnings};
 
@@ -166,7 +166,7 @@ fn group_with_a_banned_member_bootstraps_after_the_timeout() {
 fn lone_node_waits_for_a_remote_seed_that_refuses_connections() {
     let mut world = with_value(0, b"on");
     world.partition(&[0]);
-    world.cuts.rejects = true;
+    world.cuts.firewall = Firewall::Resets;
     let node = start_with(&mut world, &["10.0.0.0:4000", "10.0.0.1:4000"]);
     world.run(3 * SECOND);
     world.heal();
@@ -180,7 +180,7 @@ fn rejected_pods(seed: u64, settings: &str) -> World {
     world.base = Settings { seal: world.base.seal, keys: world.base.keys.clone(), ..settings };
     world.dns.set("pods", (0..3).map(address_of).collect());
     world.partition(&[0]);
-    world.cuts.rejects = true;
+    world.cuts.firewall = Firewall::Resets;
     (0..2).for_each(|_| _ = start_with(&mut world, &["pods:4000"]));
     world
 }

@@ -1,8 +1,8 @@
-//! Recognizes the exceptions that docs/leader.md states for the automatic quorum, and records them
-//! in the [`Lineage`] of the election's terms.
+//! Recognizes the exceptions that docs/reference/elections.md states for the automatic quorum, and
+//! records them in the [`Lineage`] of the election's terms.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::net::IpAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
 use cluster_gossip::model::keys::{lead_key, voter_key};
@@ -14,6 +14,9 @@ use crate::world::{SimNode, World};
 
 /// The longest lease in adversarial runs.
 pub const LEASE_MAX: Duration = Duration::from_millis(1500);
+
+/// For how long a node may rely on a refusal from a host on which a member has started since.
+const REFUSAL_TTL: Duration = Duration::from_secs(5);
 
 /// What the last steps of a process have shown.
 #[derive(Debug, Default)]
@@ -105,6 +108,7 @@ impl Exceptions {
         if !self.lineage.contains(term) {
             let wins = node.metric("terms_bootstrapped");
             let is_exception = wins > participant.wins_without_majority
+                && !self.can_know_of_other_side(world, node)
                 && self.misses_a_participant(world, node, former, lease)
                 && self.has_remaining_voters(world, node, former);
             let issuer = world.oracle.node(former.version.leader);
@@ -119,6 +123,27 @@ impl Exceptions {
             self.lineage.note_dropped_voter(term);
         }
         self.participants.insert(term.node, participant);
+    }
+
+    /// Whether a node's registry or seeds show that it may be cut off, so that it must not start an
+    /// election: it reaches a minority of its seed hosts, and a member has long run on another one.
+    fn can_know_of_other_side(&self, world: &World, node: &SimNode) -> bool {
+        // A name may resolve to other hosts than when the node last looked it up.
+        let seeds =
+            node.settings.seeds.iter().map(|seed| seed.parse().map(|at: SocketAddr| at.ip()));
+        let hosts: BTreeSet<IpAddr> = seeds.collect::<Result<_, _>>().unwrap_or_default();
+        let listed = node.store.members.list(false).into_iter().map(|member| member.address.ip());
+        let reached: BTreeSet<IpAddr> = listed.filter(|ip| hosts.contains(ip)).collect();
+        let is_hidden = |other: &SimNode| {
+            hosts.contains(&other.address.ip())
+                && !reached.contains(&other.address.ip())
+                && other.takes_part()
+                && !other.has_moved
+                && !self.deposed.contains(&other.nonce)
+                && other.started + REFUSAL_TTL < world.now
+        };
+        node.settings.has_registry()
+            || 2 * reached.len() < hosts.len() && world.nodes.iter().any(is_hidden)
     }
 
     /// Whether a node cannot see a process that has a configuration, or whose lease may still run.

@@ -29,6 +29,7 @@ pub mod subscriber;
 #[cfg(test)]
 mod tests;
 pub mod topology;
+pub mod voters;
 
 use std::collections::{BTreeSet, HashMap, HashSet};
 use std::sync::OnceLock;

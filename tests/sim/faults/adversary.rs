@@ -22,7 +22,7 @@ use crate::checks::observing::{self, Observing};
 use crate::checks::progress::Tally;
 use crate::checks::{self, bans};
 use crate::run::{MS, SECOND};
-use crate::world::{Latency, Network, Regions, World};
+use crate::world::{Firewall, Latency, Network, Regions, World};
 
 /// Maximum time that a fault stops a process.
 pub(super) const PAUSE_MAX: Duration = Duration::from_secs(12);
@@ -174,13 +174,13 @@ pub struct Report {
 
 /// Runs the scenario. An error begins with the name of the check that failed.
 pub fn run(seed: u64, adversary: &Adversary) -> Result<Report, String> {
-    if adversary.workloads.contains(&Workload::Dns) {
-        return super::dns::run(seed, super::dns::Incident::of(seed));
+    match adversary.workloads[..] {
+        [Workload::Dns] => super::dns::run(seed, super::dns::Incident::of(seed)),
+        [Workload::Hosts] => super::hosts::run(seed, adversary.faults),
+        [Workload::Voters] => super::voters::run(seed, adversary.faults),
+        [Workload::Jobs] => super::jobs::run(seed, adversary.faults),
+        _ => Run::new(seed, adversary).whole(),
     }
-    if adversary.workloads.contains(&Workload::Hosts) {
-        return super::hosts::run(seed, adversary.faults);
-    }
-    Run::new(seed, adversary).whole()
 }
 
 /// Runs one drill on a new cluster, without any other fault.
@@ -225,6 +225,9 @@ impl Run<'_> {
         };
         let mut world = World::new(seed, calm.clone());
         (world.invariants, world.vote) = (how.invariants, Some(VOTE));
+        if !how.workloads.is_empty() && seed % 5 == 4 {
+            world.cuts.firewall = Firewall::Rejects;
+        }
         if how.small {
             world.tuning = small::tuning(seed);
         }

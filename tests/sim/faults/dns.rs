@@ -20,6 +20,9 @@ const NAME: &str = "report";
 const LEASE: Duration = Duration::from_secs(3);
 const STEP: Duration = MS.saturating_mul(50);
 
+/// TTLs in seconds, with their weights. The cost of a run grows with its TTL.
+const TTLS: [(u32, u32); 4] = [(5, 12), (30, 10), (120, 2), (600, 1)];
+
 /// Time in which a healthy cluster syncs, elects a leader, and makes all candidates voters.
 const SETTLE_TIME: Duration = Duration::from_secs(20);
 
@@ -37,14 +40,18 @@ pub enum Incident {
     ScaleDown,
     /// A pod loses the cluster and the name servers, and then campaigns for the first time.
     CutOffNewcomer,
-    /// The leader loses the cluster and the name servers, and its pod is replaced.
+    /// The leader loses the cluster and perhaps the name servers, and its pod is replaced. It may
+    /// also be paused meanwhile, and be listed again before it wakes.
     CutOffLeader,
+    /// New pods start while all old pods are cut off, and the old pods are dropped later. Each host
+    /// has its own DNS cache.
+    CutOffRollout,
     /// A new pod gets the only address in the cached answer.
     ReusedAddress,
 }
 
 impl Incident {
-    pub const ALL: [Incident; 8] = [
+    pub const ALL: [Incident; 9] = [
         Incident::PartialAnswers,
         Incident::StaleServer,
         Incident::Outage,
@@ -52,6 +59,7 @@ impl Incident {
         Incident::ScaleDown,
         Incident::CutOffNewcomer,
         Incident::CutOffLeader,
+        Incident::CutOffRollout,
         Incident::ReusedAddress,
     ];
 
@@ -71,6 +79,7 @@ pub fn run(seed: u64, incident: Incident) -> Result<Report, String> {
         Incident::ScaleDown => pods.scale_down(),
         Incident::CutOffNewcomer => pods.cut_off_newcomer(),
         Incident::CutOffLeader => pods.cut_off_leader(),
+        Incident::CutOffRollout => pods.cut_off_rollout(),
         Incident::ReusedAddress => pods.reused_address(),
     };
     let Pods { world, ttl } = pods;
@@ -93,7 +102,8 @@ type Outcome = Result<(), String>;
 impl Pods {
     fn new(seed: u64, incident: Incident) -> Pods {
         let mut world = World::new(seed, Network::default());
-        let ttl = SECOND * *[5, 5, 30, 30, 120, 600].choose(&mut world.rng).expect("it has values");
+        let ttl =
+            TTLS.choose_weighted(&mut world.rng, |it| it.1).expect("it has weights").0 * SECOND;
         let servers = world.rng.random_range(1 + usize::from(incident == Incident::StaleServer)..4);
         let registry = &mut world.registry;
         registry.servers = vec![NameServer::default(); servers];
@@ -248,19 +258,48 @@ impl Pods {
         let leader = self.leader().expect("the deployment has a leader");
         let host: Vec<usize> = (0..count - 1).map(|n| (leader + n) % count).collect();
         self.world.partition(&host);
+        self.world.registry.spans_partitions = self.world.rng.random_bool(0.5);
         let delay = (2 * self.ttl).mul_f64(self.world.rng.random());
+        // One TTL until the caches have dropped the pods, and one until the pods must know that.
+        let takeover = 2 * self.ttl + SETTLE_TIME;
+        let mut listed_again = Time::NEVER;
+        if self.world.rng.random_bool(0.5) {
+            let pause = delay + takeover + self.ttl + SETTLE_TIME;
+            host.iter().for_each(|pod| self.world.pause(*pod, pause));
+            listed_again = self.world.now + delay + takeover;
+        }
         self.idle(delay)?;
         for pod in &host {
-            self.world.registry.omitted.insert(*pod, self.world.now..Time::NEVER);
+            self.world.registry.omitted.insert(*pod, self.world.now..listed_again);
             self.start_candidate();
         }
-        // One TTL until the caches have dropped the pods, and one until the pods must know that.
-        self.idle(2 * self.ttl + SETTLE_TIME)?;
+        self.idle(takeover)?;
         if self.leader().is_none_or(|pod| host.contains(&pod)) {
             return Err(format!("the leader has no successor: {}", self.explain()));
         }
+        self.keep_leader(self.ttl + 2 * SETTLE_TIME)?;
         self.world.heal();
         self.keep_leader(SETTLE_TIME)
+    }
+
+    fn cut_off_rollout(&mut self) -> Outcome {
+        let count = self.world.rng.random_range(1..=2);
+        let registry = &mut self.world.registry;
+        registry.servers = vec![NameServer::default(); 2 * count];
+        (registry.is_local, registry.spans_partitions) = (true, true);
+        self.deploy(count, count)?;
+        self.world.partition(&Vec::from_iter(0..count));
+        (0..count).for_each(|_| _ = self.start_candidate());
+        // The new pods must have seen themselves listed; see the registry's remaining risks.
+        let delay = self.ttl.mul_f64(self.world.rng.random());
+        self.idle(self.ttl + SETTLE_TIME + delay)?;
+        let dropped = self.world.now..Time::NEVER;
+        self.world.registry.omitted.extend((0..count).map(|pod| (pod, dropped.clone())));
+        self.idle(2 * self.ttl + SETTLE_TIME)?;
+        match self.leader().is_some_and(|pod| pod >= count) {
+            true => self.keep_leader(SETTLE_TIME),
+            false => Err(format!("no new pod leads: {}", self.explain())),
+        }
     }
 
     fn reused_address(&mut self) -> Outcome {

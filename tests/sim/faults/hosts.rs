@@ -13,7 +13,7 @@ use rand::seq::IndexedRandom;
 
 use super::adversary::Report;
 use crate::run::{MS, SECOND};
-use crate::world::{Network, Start, World};
+use crate::world::{Firewall, Network, Start, World};
 
 const NAME: &str = "report";
 
@@ -22,6 +22,9 @@ const PORTS: [u16; 2] = [4711, 4712];
 
 /// Covers two contacts with the seeds, the slowest failure detection and an election.
 const RECOVERY_TIME: Duration = Duration::from_secs(90);
+
+/// Time without events in which a second leader would show.
+const CALM_TIME: Duration = Duration::from_secs(10);
 
 #[derive(Clone, Copy, Debug)]
 enum Event {
@@ -70,6 +73,8 @@ struct Hosts {
     world: World,
     hosts: Vec<Host>,
     has_disks: bool,
+    /// Another application starts at each reboot, and races the member for the first port.
+    has_neighbors: bool,
 }
 
 fn address(host: usize, slot: usize) -> SocketAddr {
@@ -81,7 +86,11 @@ pub fn run(seed: u64, events: usize) -> Result<Report, String> {
     let mut world = World::new(seed, Network::default());
     let hosts = vec![Host::default(); *[3, 3, 4, 5].choose(&mut world.rng).expect("it has values")];
     let has_disks = world.rng.random_bool(0.75);
-    let mut hosts = Hosts { world, hosts, has_disks };
+    if world.rng.random_bool(0.3) {
+        world.cuts.firewall = Firewall::Rejects;
+    }
+    let has_neighbors = world.rng.random_bool(0.3);
+    let mut hosts = Hosts { world, hosts, has_disks, has_neighbors };
     hosts.run(events)?;
     let world = hosts.world;
     Ok(Report { processes: world.nodes.len(), trace: world.trace, ..Report::default() })
@@ -96,15 +105,20 @@ impl Hosts {
                 _ => self.start_member(host),
             }
         }
+        // Each run omits some kinds of event, because one kind can hide the effect of another.
+        let mut weights = WEIGHTS;
+        for (_, weight) in &mut weights[1..] {
+            *weight *= self.world.rng.random_range(0..3);
+        }
         for _ in 0..events {
             self.wait()?;
             let rng = &mut self.world.rng;
-            let event = WEIGHTS.choose_weighted(rng, |it| it.1).expect("it has weights").0;
+            let event = weights.choose_weighted(rng, |it| it.1).expect("it has weights").0;
             let host = rng.random_range(0..self.hosts.len());
             self.world.log(format_args!("event: {event:?} on {}", address(host, 0).ip()));
             self.apply(event, host);
         }
-        self.world.run(10 * SECOND);
+        self.world.run(CALM_TIME);
         self.recover()
     }
 
@@ -145,6 +159,9 @@ impl Hosts {
             (Event::Reboot | Event::ReplaceDisk, _) => {
                 self.power_off(host);
                 self.hosts[host].disk.take_if(|_| matches!(event, Event::ReplaceDisk));
+                if self.has_neighbors && self.world.rng.random_bool(0.5) {
+                    self.start(host, Some("blog"));
+                }
                 self.start_member(host);
             }
             (Event::SwitchSide, _) => self.put(host, 1 - self.hosts[host].side),
@@ -226,7 +243,13 @@ impl Hosts {
                 self.start_member(host);
             }
         }
-        self.world.run(RECOVERY_TIME);
+        let members =
+            (0..self.world.nodes.len()).filter(|n| self.is_candidate(*n)).collect::<Vec<_>>();
+        self.world.run_until(RECOVERY_TIME, SECOND, |world| {
+            let is_whole = |n: &usize| world.nodes[*n].store.members.present() == members.len();
+            members.iter().all(is_whole) && !world.leaders(NAME).is_empty()
+        });
+        self.world.run(CALM_TIME);
         self.check()?;
         if self.world.leaders(NAME).is_empty() {
             self.retire_unidentified_voters();

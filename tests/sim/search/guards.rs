@@ -127,6 +127,9 @@ pub(super) const TERMS: &[Guard] = &[
     Guard::Cap { counter: Counter::ExcusedTerms, whole: Counter::AutoTerms, share: 0.1 },
 ];
 
+/// Leaders change in a history that has no exceptions.
+pub(super) const TURNS: &[Guard] = &[minimum(Counter::AutoTerms, 2.0)];
+
 /// Elections must have a leader after the faults, with few excuses.
 pub(super) const LEADERS: &[Guard] = &[
     minimum(Counter::Cases(Check::Elections), 1.0),

@@ -2,7 +2,7 @@
 
 use super::guards::{
     ALL_FAULTS, Guard, INHERITANCE, JOINING, LATENCY, LEADERS, MESSAGES, ROLLOUT, ROSTER,
-    SCHEDULES, TERMS,
+    SCHEDULES, TERMS, TURNS,
 };
 use crate::faults::adversary::Adversary;
 use crate::faults::{Fault, Workload};
@@ -36,15 +36,17 @@ const fn row(
 
 /// The columns are the name, the weight, the cost, the run and the guards.
 pub const TABLE: &[Configuration] = &[
-    row("workloads", 13, 2.0, workloads, &[TERMS, LEADERS, MESSAGES, JOINING, INHERITANCE]),
+    row("workloads", 9, 2.0, workloads, &[TERMS, LEADERS, MESSAGES, JOINING, INHERITANCE]),
     row("workloads-small", 4, 4.0, workloads_small, &[]),
-    row("elections", 9, 0.3, elections, &[TERMS, LEADERS]),
-    row("elections-links", 3, 0.1, elections_links, &[TERMS]),
+    row("elections", 5, 0.3, elections, &[TERMS, LEADERS]),
+    row("elections-links", 2, 0.1, elections_links, &[TERMS]),
     row("hosts", 4, 0.1, hosts, &[]),
-    row("registry", 8, 0.4, registry, &[TERMS]),
-    row("dns", 2, 0.2, dns, &[]),
+    row("voters", 8, 0.1, voters, &[TURNS]),
+    row("jobs", 3, 0.1, jobs, &[TURNS]),
+    row("registry", 5, 0.4, registry, &[TERMS]),
+    row("dns", 5, 0.1, dns, &[]),
     row("schedules", 3, 0.3, schedules, &[SCHEDULES]),
-    row("shared", 6, 0.3, shared, &[INHERITANCE]),
+    row("shared", 4, 0.3, shared, &[INHERITANCE]),
     row("rollouts", 2, 4.0, rollouts, &[ROLLOUT]),
     row("roster", 2, 0.2, roster, &[ROSTER]),
     row("messages", 11, 0.5, messages, &[MESSAGES]),
@@ -96,6 +98,16 @@ fn elections_links(_seed: u64) -> Adversary {
 /// Restarts and partitions of hosts that are all seeds, where no second leader is allowed.
 fn hosts(_seed: u64) -> Adversary {
     short(3, &[Workload::Hosts])
+}
+
+/// Scaling and lost hosts, aimed at changes of the voters.
+pub fn voters(_seed: u64) -> Adversary {
+    short(3, &[Workload::Voters])
+}
+
+/// A singleton job that fails, hangs and is partitioned.
+pub fn jobs(_seed: u64) -> Adversary {
+    Adversary { faults: 4, ..short(3, &[Workload::Jobs]) }
 }
 
 /// Elections with a registry, which must survive the loss of any hosts.

@@ -91,5 +91,8 @@ impl World {
             }
         }
         self.leases.exceptions.after_step(number, node);
+        if let Some(log) = self.voter_log.as_mut().filter(|_| node.running()) {
+            node.engine.voters(log.election).into_iter().for_each(|it| log.note(self.now, it));
+        }
     }
 }

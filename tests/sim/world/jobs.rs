@@ -1,4 +1,4 @@
-//! Applications that call `run_if_elected` with a job that returns at once.
+//! Applications that run leader jobs.
 
 use std::sync::Arc;
 
@@ -12,7 +12,19 @@ use super::World;
 const WATCH: u64 = 1 << 31;
 
 impl World {
-    /// Starts a call of `run_if_elected`, unless the node's previous call is still waiting.
+    /// Starts a call of `run_as_leader`. The caller takes its terms from the returned seat.
+    pub fn start_job(&mut self, node: usize, name: &str, options: JobOptions) -> Arc<Seat> {
+        let (seat, election) = (Arc::new(Seat::for_job(1, name, options)), options.election);
+        let clocks = self.nodes[node].clocks(self.now);
+        self.nodes[node].seats.push((seat.clone(), election));
+        let result =
+            self.call(node, |engine, now| engine.stand((now, clocks), seat.clone(), election));
+        result.expect("a running member can campaign");
+        seat
+    }
+
+    /// Starts a call of `run_if_elected` with a job that returns at once, unless the node's
+    /// previous call is still waiting.
     pub fn try_job(&mut self, node: usize, name: &str, election: LeaderOptions) -> Result<()> {
         if self.nodes[node].job.is_some() {
             return Ok(());

@@ -35,7 +35,7 @@ use rand::{RngExt, SeedableRng};
 
 use agenda::{Agenda, SimEvent};
 pub use balancer::{Balancer, Balancers};
-pub use network::{Cuts, Dns, Jitter, Latency, Network, Uplink};
+pub use network::{Cuts, Dns, Firewall, Jitter, Latency, Network, Uplink};
 use pairs::Pairs;
 use process::SOCKET_BUFFER;
 pub use process::{Disk, SimNode, Start};
@@ -119,6 +119,8 @@ pub struct World {
     pub proofs: checks::proofs::Proofs,
     /// What hosts were promised as leaders.
     pub leases: checks::leases::Leases,
+    /// Records the voters of one election, unless it is `None`.
+    pub voter_log: Option<checks::voters::VoterLog>,
     /// Checks nodes as they report synced or finish leaving. `None` turns that off.
     pub durability: Option<checks::durability::Durability>,
     /// Entries that are checked after each step.
@@ -189,6 +191,7 @@ impl World {
             oracle: Oracle::default(),
             proofs: Default::default(),
             leases: Default::default(),
+            voter_log: None,
             durability: None,
             backwards: Default::default(),
             traffic: Traffic::default(),
@@ -412,6 +415,11 @@ impl World {
             self.send_message((sender, from), (to, target), (way, vanishes), bytes);
             return;
         }
+        if self.cuts.firewall == Firewall::Rejects
+            && target.is_some_and(|n| !self.cuts.passes(sender, n))
+        {
+            self.agenda.add(self.now + way, SimEvent::Unreachable { node: sender, to });
+        }
         let queued = self.uplink_delay(sender, to, bytes.len(), false);
         way += queued.unwrap_or_default();
         if !passes
@@ -470,7 +478,9 @@ impl World {
         (way, vanishes): (Duration, bool),
         bytes: Vec<u8>,
     ) {
-        if self.nodes[sender].proxy.is_some_and(|proxy| proxy.carries != Carries::All) {
+        if self.nodes[sender].proxy.is_some_and(|proxy| proxy.carries != Carries::All)
+            || self.net.resets > 0.0 && self.rng.random_bool(self.net.resets)
+        {
             return;
         }
         let Some(node) = target.map(|n| &self.nodes[n]) else {
@@ -592,7 +602,14 @@ impl World {
                     Reached::Refused
                 }
             }
-            Some(n) if self.cuts.rejects && !self.cuts.passes(node, n) => Reached::Refused,
+            Some(n) if !self.cuts.passes(node, n) => match self.cuts.firewall {
+                Firewall::Drops => Reached::Silent,
+                Firewall::Rejects => {
+                    let (at, reached) = (self.now + self.way(node, None), Reached::Silent);
+                    return self.agenda.add(at, SimEvent::Connected { node, to, reached });
+                }
+                Firewall::Resets => Reached::Refused,
+            },
             None if to.ip() == self.nodes[node].address.ip() => Reached::Refused,
             _ => Reached::Silent,
         };

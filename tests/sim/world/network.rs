@@ -110,6 +110,9 @@ pub struct Network {
     /// are, to another member, cut, with a flipped bit, from its own address or that of a member,
     /// or back to the sender.
     pub attacked: f64,
+    /// Share of the messages on streams that are lost with their connection. The sender has already
+    /// written them, so it gets no error.
+    pub resets: f64,
     /// Bandwidth of a stream in bytes per second.
     pub bandwidth: f64,
     /// Whether all streams to a member share `bandwidth`, one message after the other. If not, each
@@ -176,6 +179,7 @@ impl Default for Network {
             reorder_by: Duration::from_millis(20),
             corrupt: 0.0,
             attacked: 0.0,
+            resets: 0.0,
             bandwidth: 100e6,
             shared: false,
             uplink: None,
@@ -184,14 +188,25 @@ impl Default for Network {
     }
 }
 
+/// What happens to the packets that a cut stops.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Firewall {
+    #[default]
+    Drops,
+    /// Each packet gets an ICMP "port unreachable", which is the default of `REJECT` in iptables.
+    /// The runtime can tell that from a closed TCP port, but not from a closed UDP port.
+    Rejects,
+    /// Connections get a TCP reset, exactly as from a closed port.
+    Resets,
+}
+
 /// Pairs of hosts that cannot reach each other.
 #[derive(Clone, Debug, Default)]
 pub struct Cuts {
     /// Side of the partition by node number. Nodes beyond the end are on side 0.
     sides: Vec<u8>,
     one_way: BTreeSet<(usize, usize)>,
-    /// A firewall makes the cuts. It refuses connections instead of dropping their packets.
-    pub rejects: bool,
+    pub firewall: Firewall,
 }
 
 impl Cuts {

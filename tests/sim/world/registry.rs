@@ -29,8 +29,11 @@ pub struct Registry {
     /// Without `servers`, each answer shows a random moment within this time, so answers can go
     /// back and forth.
     pub ttl: Duration,
-    /// Each node asks these in turn. They are on side 0 of a partition.
+    /// Each node asks these in turn. They are on side 0 of a partition, or else on both sides.
     pub servers: Vec<NameServer>,
+    pub spans_partitions: bool,
+    /// Each node always asks the same server instead, like a cache on its own host.
+    pub is_local: bool,
     /// A server caches a random choice of this many records, and does not flag a truncation.
     pub records_max: usize,
     /// The number of answers that each node has had.
@@ -52,6 +55,8 @@ impl Default for Registry {
         Registry {
             ttl: Duration::from_secs(2),
             servers: Vec::new(),
+            spans_partitions: false,
+            is_local: false,
             records_max: usize::MAX,
             turns: BTreeMap::new(),
             removal_delay: Duration::from_secs(8),
@@ -101,7 +106,8 @@ impl World {
         asker: usize,
     ) -> Result<(Vec<SocketAddr>, Duration), String> {
         let (servers, ttl) = (self.registry.servers.len(), self.registry.ttl);
-        let is_cut_off = servers > 0 && self.cuts.side(asker) != 0;
+        let is_cut_off =
+            servers > 0 && !self.registry.spans_partitions && self.cuts.side(asker) != 0;
         if self.dns.down || is_cut_off || self.rng.random_bool(self.registry.failed) {
             return Err("the name server does not answer".into());
         }
@@ -109,7 +115,8 @@ impl World {
             return Ok((Vec::new(), ttl));
         }
         if servers > 0 {
-            let turn = self.registry.turns.get(&asker).copied().unwrap_or_default();
+            let turns = self.registry.turns.get(&asker).filter(|_| !self.registry.is_local);
+            let turn = turns.copied().unwrap_or_default();
             return Ok(self.ask_server((asker + turn) % servers));
         }
         let at = self.now.back(ttl.mul_f64(self.rng.random()));

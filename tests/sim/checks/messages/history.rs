@@ -33,6 +33,8 @@ pub struct History {
     pub outcomes: BTreeMap<(u64, usize), ReplyStatus>,
     /// When the cluster was last known to be healthy, with no message in flight.
     pub healthy_at: Time,
+    /// A listener that has lost all its peers at once and for good, and the last message before.
+    pub isolated: Option<(usize, u64)>,
 }
 
 impl History {
@@ -120,13 +122,20 @@ impl History {
                 && !ledger.has_seen_exit(to, from)
                 && (0..world.nodes.len()).any(|other| is_witness(other) && has_gap((other, to)))
         };
+        // Such a listener hears nothing more, so one gap marks all losses since then.
+        let isolated = self.isolated.filter(|(to, _)| pending.listeners.contains(to));
+        let has_final_gap = isolated.is_some_and(|(to, before)| {
+            self.gaps.iter().any(|((pair, _), last)| pair.1 == to && before < *last)
+        });
         Missing {
             number,
             from,
             to: delivery.1,
             sender,
             // A node that cannot name the sender may report a gap in its own name.
-            has_gap: any(&|to| has_gap((from, to)) || has_gap((to, to)) || has_proxy_gap(to)),
+            has_gap: has_final_gap
+                || any(&|to| has_gap((from, to)) || has_gap((to, to)) || has_proxy_gap(to)),
+            was_isolated: isolated.is_some(),
             limit,
             was_disturbed: is_disturbed(from) || any(&is_disturbed),
         }

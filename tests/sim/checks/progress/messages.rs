@@ -35,6 +35,8 @@ pub struct Missing {
     pub sender: Sender,
     /// The listener got a gap in the message's place.
     pub has_gap: bool,
+    /// The listener has lost all its peers at once, so it needs nobody to tell it of a loss.
+    pub was_isolated: bool,
     pub limit: Option<Limit>,
     /// A fault has touched the sender or the listener since the cluster was last healthy. A slow
     /// link that all listeners share is not a fault: it must only slow the sender down.
@@ -46,7 +48,9 @@ impl Case for Missing {
 
     fn verdict(&self) -> Verdict {
         let violated = |why: &str| Verdict::Violated(why.to_owned());
-        if self.sender == Sender::Crashed {
+        if self.was_isolated && !self.has_gap {
+            violated("an isolated listener got neither a message nor a gap")
+        } else if self.sender == Sender::Crashed {
             if self.has_gap { Verdict::Held } else { Verdict::Excused(Excuse::SenderCrashed) }
         } else if !self.has_gap && self.sender == Sender::LeftUnheard {
             Verdict::Excused(Excuse::SenderLeftUnheard)
@@ -73,6 +77,7 @@ mod tests {
         to: Some(1),
         sender: Sender::Running,
         has_gap: true,
+        was_isolated: false,
         limit: Some(Limit::Separation),
         was_disturbed: true,
     };
@@ -83,6 +88,7 @@ mod tests {
         assert!(silent(Sender::Running).is_violated());
         assert!(silent(Sender::Left).is_violated());
         assert_eq!(silent(Sender::Crashed).verdict(), Verdict::Excused(Excuse::SenderCrashed));
+        assert!(Missing { was_isolated: true, ..silent(Sender::Crashed) }.is_violated());
     }
 
     #[test]

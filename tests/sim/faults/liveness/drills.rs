@@ -32,6 +32,9 @@ const ELECTION_SETTLE_TIME: Duration = LEASE_MAX.saturating_mul(4);
 /// The part of a `message_grace` in which the members find each other after an outage.
 const REUNION_TIME: Duration = Duration::from_secs(30);
 
+/// The numbers of workers on a host that drills draw from.
+const WORKERS: [u16; 5] = [1, 1, 2, 4, 8];
+
 /// The port of the first additional worker on a host.
 const WORKER_PORT: u16 = 4100;
 
@@ -58,6 +61,15 @@ pub struct HostDrill {
     pub has_job: bool,
 }
 
+/// How a partition ends. Without a `message_grace`, it always heals.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Ending {
+    Heals,
+    /// All members of the other side leave.
+    OthersLeave,
+    OthersAreLost,
+}
+
 /// An incident that strikes a healthy cluster.
 #[derive(Clone, Copy, Debug)]
 pub enum Drill {
@@ -74,10 +86,13 @@ pub enum Drill {
     /// A listener is partitioned from all other members, one of which keeps broadcasting.
     CutOffListener {
         seconds: u32,
+        ending: Ending,
     },
     /// A member that obeys backpressure broadcasts more than its uplink can carry.
     SaturateUplink {
         bytes_per_second: u32,
+        /// Number of workers on its host, including itself.
+        workers: u16,
     },
     DisturbStream(StreamDrill),
 }
@@ -105,7 +120,7 @@ impl Run<'_> {
             match workload {
                 Workload::Leases | Workload::Requests => drills.push(Drill::LoseHost(HostDrill {
                     victim: *roles.choose(rng)?,
-                    workers: *[1, 1, 2, 4].choose(rng)?,
+                    workers: *WORKERS.choose(rng)?,
                     leaver: roles.choose(rng).copied().filter(|_| rng.random_bool(0.5)),
                     has_job: rng.random_bool(0.3),
                 })),
@@ -113,9 +128,12 @@ impl Run<'_> {
                     let pause = MS * rng.random_range(100..30_000);
                     let delay = pause.mul_f64(rng.random());
                     drills.push(Drill::LeaveDuringPause { pause, delay });
-                    drills.push(Drill::CutOffListener { seconds: rng.random_range(1..=60) });
+                    let endings = [Ending::Heals, Ending::OthersLeave, Ending::OthersAreLost];
+                    let (seconds, ending) = (rng.random_range(1..=60), *endings.choose(rng)?);
+                    drills.push(Drill::CutOffListener { seconds, ending });
                     let bytes_per_second = *[60_000, 125_000, 250_000, 1_250_000].choose(rng)?;
-                    drills.push(Drill::SaturateUplink { bytes_per_second });
+                    let workers = *WORKERS.choose(rng)?;
+                    drills.push(Drill::SaturateUplink { bytes_per_second, workers });
                 }
                 Workload::Latency => {
                     let has_messages = self.workloads.messengers.is_some();
@@ -126,7 +144,9 @@ impl Run<'_> {
                 | Workload::Bans
                 | Workload::Schedules
                 | Workload::Dns
-                | Workload::Hosts => {}
+                | Workload::Hosts
+                | Workload::Voters
+                | Workload::Jobs => {}
             }
         }
         let has_registry = self.world.nodes.iter().all(|node| node.settings.has_registry());
@@ -147,8 +167,10 @@ impl Run<'_> {
             Drill::LoseHost(drill) => self.lose_one_host(drill)?,
             Drill::LoseMostHosts { survivors } => self.lose_most_hosts(survivors)?,
             Drill::LeaveDuringPause { pause, delay } => self.leave_during_pause(pause, delay)?,
-            Drill::CutOffListener { seconds } => self.cut_off_listener(seconds)?,
-            Drill::SaturateUplink { bytes_per_second } => self.saturate_uplink(bytes_per_second)?,
+            Drill::CutOffListener { seconds, ending } => self.cut_off_listener(seconds, ending)?,
+            Drill::SaturateUplink { bytes_per_second, workers } => {
+                self.saturate_uplink(bytes_per_second, workers)?
+            }
             Drill::DisturbStream(drill) => self.disturb_stream(drill)?,
         }
         self.await_health()
@@ -204,15 +226,19 @@ impl Run<'_> {
         self.idle(ELECTION_SETTLE_TIME)
     }
 
+    fn add_workers(&mut self, host: IpAddr, count: u16) {
+        for port in WORKER_PORT..WORKER_PORT + count {
+            let address = Some(SocketAddr::new(host, port));
+            self.join_from(Start { address, ..Start::default() });
+        }
+    }
+
     fn lose_one_host(&mut self, drill: HostDrill) -> Result<(), String> {
         self.settle_elections(drill.has_job)?;
         let victim = self.draw_role(drill.victim, None);
         let host = self.world.nodes[victim].address.ip();
         if drill.workers > 1 {
-            for port in WORKER_PORT..WORKER_PORT + drill.workers - 1 {
-                let address = Some(SocketAddr::new(host, port));
-                self.join_from(Start { address, ..Start::default() });
-            }
+            self.add_workers(host, drill.workers - 1);
             self.settle_elections(drill.has_job)?;
         }
         let mut watch = ElectionWatch::new(&self.world);
@@ -272,10 +298,18 @@ impl Run<'_> {
         self.require_messages(deadline)
     }
 
-    fn cut_off_listener(&mut self, seconds: u32) -> Result<(), String> {
+    fn cut_off_listener(&mut self, seconds: u32, ending: Ending) -> Result<(), String> {
         let [listener, sender] = self.draw_listener_and_sender();
+        let before = self.workloads.messengers.as_ref().map_or(0, |apps| apps.last_number());
         self.world.partition(&[listener]);
         self.broadcast(sender, 4 * seconds, 2000, SECOND / 4);
+        let has_grace = |node: usize| !self.world.nodes[node].settings.message_grace.is_zero();
+        if ending != Ending::Heals && self.world.members().into_iter().all(has_grace) {
+            if let Some(apps) = &mut self.workloads.messengers {
+                apps.history.isolated = Some((listener, before));
+            }
+            return self.end_other_side(listener, ending);
+        }
         self.world.heal();
         let is_covered = |node: usize| {
             let settings = &self.world.nodes[node].settings;
@@ -290,8 +324,30 @@ impl Run<'_> {
         self.require_messages(self.world.now + recovery_time(&self.world))
     }
 
-    fn saturate_uplink(&mut self, bytes_per_second: u32) -> Result<(), String> {
+    /// No witness of the lost messages survives, so the listener must notice its own isolation.
+    fn end_other_side(&mut self, listener: usize, ending: Ending) -> Result<(), String> {
+        for node in self.world.members().into_iter().filter(|node| *node != listener) {
+            match ending {
+                Ending::OthersLeave => self.world.leave(node),
+                _ => self.world.lose_host(node),
+            }
+        }
+        let grace = self.world.nodes[listener].settings.message_grace;
+        self.require_messages(self.world.now + Bounds::of(&self.world).gone + grace)?;
+        self.world.heal();
+        self.name();
+        Ok(())
+    }
+
+    fn saturate_uplink(&mut self, bytes_per_second: u32, workers: u16) -> Result<(), String> {
         let [_, sender] = self.draw_listener_and_sender();
+        let apps = self.workloads.messengers.as_ref();
+        let listens = |node: &usize| *node != sender && apps.is_some_and(|it| it.listens(*node));
+        // Beside fast local listeners, a single remote listener looks slow itself, and is dropped.
+        if self.world.members().into_iter().filter(listens).count() > 1 {
+            self.add_workers(self.world.nodes[sender].address.ip(), workers - 1);
+            self.await_health()?;
+        }
         let usual = self.world.nodes[sender].store.settings();
         let small = Arc::new(Settings { max_message_buffer: SMALL_BUFFER, ..(*usual).clone() });
         self.world.call(sender, |engine, now| engine.reconfigure(now, small));

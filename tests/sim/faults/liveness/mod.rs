@@ -29,7 +29,7 @@ use crate::checks::progress::requests::Call;
 use crate::checks::progress::{Case, Check};
 use crate::run::SECOND;
 use crate::world::World;
-pub use drills::{Drill, HostDrill, Role};
+pub use drills::{Drill, Ending, HostDrill, Role};
 use elections::ElectionWatch;
 pub use streams::{Disturbance, StreamDrill};
 

@@ -45,6 +45,8 @@ pub enum Disturbance {
     PacketLoss,
     /// The uplinks carry only half of the stream's rate.
     SlowLink,
+    /// TCP connections break during a burst, and lose what was written to them.
+    Resets,
 }
 
 /// A steady stream of 1 kB values is disturbed.
@@ -58,8 +60,8 @@ pub struct StreamDrill {
 
 impl StreamDrill {
     pub(super) fn draw(rng: &mut SmallRng, has_messages: bool) -> StreamDrill {
-        use Disturbance::{Burst, PacketLoss, Partition, PausedReader, SlowLink};
-        let disturbances = [Burst, Burst, PausedReader, Partition, PacketLoss, SlowLink];
+        use Disturbance::{Burst, PacketLoss, Partition, PausedReader, Resets, SlowLink};
+        let disturbances = [Burst, Burst, PausedReader, Partition, PacketLoss, SlowLink, Resets];
         let is_messages = has_messages && rng.random_bool(0.5);
         StreamDrill {
             carrier: if is_messages { Carrier::Messages } else { Carrier::Writes },
@@ -134,6 +136,10 @@ impl Run<'_> {
             Disturbance::Burst => {
                 (0..KEYS).for_each(|_| _ = self.emit(stream));
                 return Ok(());
+            }
+            Disturbance::Resets => {
+                self.world.net.resets = 0.3;
+                (0..KEYS).for_each(|_| _ = self.emit(stream));
             }
             Disturbance::PausedReader => self.world.pause(stream.reader, WINDOW),
             Disturbance::Partition => self.world.partition(&[stream.reader]),

@@ -49,6 +49,10 @@ pub enum Workload {
     Dns,
     /// An election goes through [restarts and partitions of fixed hosts](super::hosts) instead.
     Hosts,
+    /// An election goes through [scaling and lost hosts](super::voters) instead.
+    Voters,
+    /// A singleton job goes through [failures and partitions](super::jobs) instead.
+    Jobs,
 }
 
 impl Workload {
@@ -67,8 +71,8 @@ impl Workload {
         if text == "all" {
             return Ok(Workload::ALL.to_vec());
         }
-        let known =
-            [&Workload::ALL[..], &[Workload::Schedules, Workload::Dns, Workload::Hosts]].concat();
+        use Workload::{Dns, Hosts, Jobs, Schedules, Voters};
+        let known = [&Workload::ALL[..], &[Schedules, Dns, Hosts, Voters, Jobs]].concat();
         let parse = |name: &str| {
             let is_named = |one: &Workload| format!("{one:?}").eq_ignore_ascii_case(name);
             let unknown = || format!("unknown workload {name:?}; use all, or {known:?}");
