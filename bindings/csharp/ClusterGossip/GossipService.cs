@@ -90,7 +90,7 @@ namespace ClusterGossip
         private ChangeFilter Filter() =>
             new ChangeFilter { Kinds = ChangeKind.Service, Service = name };
 
-        private IReadOnlyList<GossipInstance>? InstancesAfter(Change change) =>
+        private List<GossipInstance>? InstancesAfter(Change change) =>
             change.Kind == ChangeKind.Service
                 && TryCalls.gossip_service_instances(node, name, out List<Row>? rows) == 0
                 ? rows!.ConvertAll(row => new GossipInstance(row))

@@ -130,6 +130,10 @@ func send(base http.RoundTripper, request *http.Request, body *body, service cg.
 
 // cancelOnClose releases an attempt's context together with the response.
 func cancelOnClose(body io.ReadCloser, cancel context.CancelCauseFunc) io.ReadCloser {
+	if body == nil || body == http.NoBody {
+		cancel(nil)
+		return body
+	}
 	wrapped := responseBody{body, cancel}
 	// After a protocol upgrade, such as to WebSocket, the body is the connection.
 	if writer, ok := body.(io.Writer); ok {

@@ -15,7 +15,7 @@ from cluster_gossip.testing import Cluster
 from conftest import PATIENCE, until
 
 httpx = pytest.importorskip("httpx")
-from cluster_gossip.httpx import AsyncGossipTransport, GossipTransport  # noqa: E402
+from cluster_gossip.httpx import AsyncGossipTransport, GossipTransport
 
 
 def ok(text):
@@ -110,6 +110,17 @@ def test_url_is_joined_with_the_endpoint_and_ordinary_urls_pass_through(fleet):
     assert fleet.call("GET", web.url + "/direct") == web.url + "/direct"
     with pytest.raises(httpx.ConnectError, match='"missing" has no endpoint'):
         fleet.call("GET", "http://missing/")
+
+
+def test_dotted_host_is_a_service_only_if_it_has_an_endpoint(node, monkeypatch):
+    monkeypatch.setattr(
+        httpx.HTTPTransport, "handle_request", lambda _, it: httpx.Response(200, text=str(it.url))
+    )
+    node.set("service:orders.v2", "http://127.0.0.1:1")
+    with httpx.Client(transport=GossipTransport(node)) as client:
+        assert client.get("http://orders.v2/a").text == "http://127.0.0.1:1/a"
+        assert client.get("https://shop.example/a").text == "https://shop.example/a"
+    assert "shop.example" not in node.metrics_text()
 
 
 def test_every_request_moves_on_from_a_refused_connection(fleet):

@@ -44,17 +44,17 @@ class _Call:
         self._excluded = [exclude] if isinstance(exclude, str) else list(exclude or ())
         has_fixed_body = isinstance(request.stream, httpx.ByteStream)
         self._can_repeat = request.method in _IDEMPOTENT and has_fixed_body
-        self._endpoint: str | None = None
+        self._endpoint = ""
         self._error: Exception | None = None
         self._sends = 0
 
     @contextmanager
     def attempt(self) -> Iterator[httpx.Request]:
         """Yields the request to send. Suppresses its error if another attempt may follow."""
-        request = self._next_request()
-        if self._endpoint is None:
-            yield request
+        if not self._endpoint and self._is_ordinary_url():
+            yield self._request
             return
+        request = self._next_request()
         is_lost = partial(self._service._is_lost, self._endpoint)
         attempt = Attempt(is_lost if self._can_repeat else None)
         try:
@@ -69,15 +69,15 @@ class _Call:
 
     def _next_request(self) -> httpx.Request:
         url = self._request.url
-        while url.port is None:
+        while True:
             try:
                 self._endpoint = self._service.pick(**self._options, exclude=self._excluded)
             except GossipError as error:
-                if self._endpoint is None and self._is_ordinary_host():
-                    break
                 # The server may have closed an idle connection, or restarted one of its workers.
-                if not (self._endpoint and isinstance(self._error, _BROKEN)):
-                    raise self._error or httpx.ConnectError(str(error)) from error
+                if not isinstance(self._error, _BROKEN):
+                    if self._error:
+                        raise self._error from self._error.__cause__
+                    raise httpx.ConnectError(str(error)) from error
             self._excluded.append(self._endpoint)
             try:
                 return self._addressed_to(self._endpoint)
@@ -86,10 +86,12 @@ class _Call:
                     f"the endpoint {self._endpoint!r} of the service {url.host!r} cannot serve an "
                     f"{url.scheme} request: {error}"
                 )
-        return self._request
 
-    def _is_ordinary_host(self) -> bool:
+    def _is_ordinary_url(self) -> bool:
+        """Does not call `pick`, because a failed pick reports the service as down."""
         host = self._request.url.host
+        if self._request.url.port is not None:
+            return True
         if host != "localhost" and "." not in host and ":" not in host:
             return False
         try:
