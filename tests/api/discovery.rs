@@ -83,6 +83,7 @@ fn callback_follows_registrations_tags_expiry_and_death() {
     let _changes = client.service("web").on_change(move |all| drop(sender.send(all))).unwrap();
     let next = || -> Vec<Instance> { lists.recv_timeout(LONG).unwrap() };
     assert_eq!(next(), []);
+    assert_eq!(client.service("").on_change(drop).unwrap_err().kind(), ErrorKind::InvalidArgument);
 
     // Neither of these changes the list, so the next call must be that of the registration.
     server.set("service:other", "x").unwrap();

@@ -38,8 +38,8 @@ public:
     /// node is not synced.
     result<std::string> try_pick(const pick_options &how = {}) const {
         std::string tags, exclude;
-        for (const auto &[name, value] : how.tags)
-            tags.append(name).append(1, '=').append(value).append(1, '\0');
+        for (const auto &tag : how.tags)
+            tags.append(tag.first).append(1, '=').append(tag.second).append(1, '\0');
         for (const auto &url : how.exclude) exclude.append(url).append(1, '\0');
         std::optional<bytes_view> key;
         if (how.key) key = bytes_view(*how.key);

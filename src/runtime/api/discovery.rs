@@ -3,8 +3,7 @@
 use std::sync::Arc;
 
 use crate::error::Result;
-use crate::model::event::kind;
-use crate::model::keys::check_name;
+use crate::runtime::api::event::Event;
 use crate::runtime::api::filter::Filter;
 use crate::runtime::api::node::Node;
 use crate::runtime::api::subscription::Subscription;
@@ -109,11 +108,10 @@ impl Service {
         &self,
         mut callback: impl FnMut(Vec<Instance>) + Send + 'static,
     ) -> Result<Subscription> {
-        check_name("service", &self.name)?;
         // Holds no handle of the node, which would keep the node open.
         let (store, name) = (self.node.shared().store.clone(), self.name.clone());
-        self.node.on_raw(Filter::service(&self.name), move |event| {
-            if event.kind == kind::SERVICE {
+        self.node.on_change(Filter::service(&self.name), move |event| {
+            if matches!(event, Event::Service) {
                 callback(store.offer(clock::now(), &name).instances().to_vec());
             }
         })

@@ -96,6 +96,8 @@ pub enum Event {
     },
     /// The owners of some keys may have changed; see [`Filter::owners`](crate::Filter::owners).
     Owners,
+    /// The instances of a service have changed; see [`Filter::service`](crate::Filter::service).
+    Service,
     /// All members agree on a value, and did not before. The entry has the value. Only from
     /// [`Consensus::changes`](crate::Consensus::changes), like the next two.
     ConsensusReached(Entry),
@@ -154,6 +156,7 @@ impl Event {
             kind::NODE_STATE => Event::NodeState { state: node_state(raw.code)?, reason: text() },
             kind::SYNCED => Event::Synced,
             kind::OWNERS => Event::Owners,
+            kind::SERVICE => Event::Service,
             kind::TOPOLOGY => {
                 let topology = Topology::new(raw.topology.clone()?, raw.taken_at);
                 let (members, hash) = (topology.members().len(), topology.hash());
@@ -202,6 +205,7 @@ impl Event {
             Event::NodeState { .. } => "node_state",
             Event::Synced => "synced",
             Event::Owners => "owners",
+            Event::Service => "service",
             Event::Topology { .. } => "topology",
             Event::ConsensusReached(_) => "consensus_reached",
             Event::ConsensusChanged(_) => "consensus_changed",

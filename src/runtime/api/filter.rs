@@ -162,7 +162,9 @@ impl Filter {
         Filter { kinds: kind::OWNERS, key, subject, ..Filter::default() }
     }
 
-    pub(in crate::runtime) fn service(name: &str) -> Filter {
+    /// Receives [`Event::Service`](crate::Event::Service) once at the start, and whenever the
+    /// [instances](crate::Service::instances) of this service have changed.
+    pub fn service(name: &str) -> Filter {
         let (subject, key) = (hub::Subject::Service, Some(name.to_owned()));
         Filter { kinds: kind::SERVICE, key, subject, ..Filter::default() }
     }
