@@ -668,6 +668,16 @@ gossip_status gossip_metrics_get(gossip_node node, gossip_table **out);
 gossip_status gossip_metrics_series(gossip_node node, gossip_table **out);
 
 
+/* ---- the error that ends an application ---- */
+
+// Reports the error that is ending the application. Call it before gossip_withdraw or
+// gossip_leave, or else the dashboard shows this node's services and schedules as stopped.
+//
+// Does nothing if the node has no service or schedule, or if its shutdown has already begun.
+// Credentials in the error are masked.
+gossip_status gossip_exit_error(gossip_node node, const void *error, size_t error_len);
+
+
 /* ---- cluster: bans, and the host's statistics ---- */
 
 // Bans a member id (it ends at its NUL) from the cluster, until a member lifts the ban.

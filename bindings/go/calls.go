@@ -74,6 +74,8 @@ package clustergossip
 // #cgo nocallback shim_metrics_get
 // #cgo noescape shim_metrics_series
 // #cgo nocallback shim_metrics_series
+// #cgo noescape shim_exit_error
+// #cgo nocallback shim_exit_error
 // #cgo noescape shim_ban
 // #cgo nocallback shim_ban
 // #cgo noescape shim_ban_with
@@ -538,6 +540,12 @@ func gossip_metrics_get(node nodeID) ([]row, error) {
 func gossip_metrics_series(node nodeID) ([]row, error) {
 	result := C.shim_metrics_series(node.c())
 	return takeTable(&result)
+}
+
+// Reports the error that is ending the application.
+func gossip_exit_error(node nodeID, error []byte) error {
+	result := C.shim_exit_error(node.c(), byteChars(error), C.size_t(len(error)))
+	return failure(&result)
 }
 
 // Bans a member id (it ends at its NUL) from the cluster, until a member lifts the ban.

@@ -428,6 +428,16 @@ static inline shim_result shim_metrics_series(gossip_node node)
     return result;
 }
 
+static inline shim_result shim_exit_error(gossip_node node, const char *error, size_t error_len)
+{
+    shim_result result = {0};
+    if (result.status == GOSSIP_OK) {
+        result.status = gossip_exit_error(node, error, error_len);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
+    return result;
+}
+
 static inline shim_result shim_ban(gossip_node node, const char *member, size_t member_len)
 {
     shim_result result = {0};

@@ -168,6 +168,7 @@ func (n *Node) Err() error {
 //
 // Endpoints are withdrawn first, and jobs, handlers and open requests finish; see [Node.Leave].
 func (n *Node) Close() error {
+	n.reportPanic()
 	return n.end(true)
 }
 

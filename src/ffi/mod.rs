@@ -27,6 +27,7 @@ pub mod config;
 pub mod config_load;
 pub mod entries;
 pub mod events;
+pub mod exit;
 pub mod journal;
 pub mod leader;
 pub mod leader_job;

@@ -111,6 +111,7 @@ static inline void never_called(void *user, const gossip_event *event) { (void)u
       OUT_POINTER(gossip_table, gossip_table_free, gossip_service_endpoints(it, "s", 1, &out)))    \
     X(gossip_withdraw, return gossip_withdraw(it))                                                 \
     X(gossip_stop_jobs, return gossip_stop_jobs(it, 0))                                            \
+    X(gossip_exit_error, return gossip_exit_error(it, "", 0))                                      \
     X(gossip_leader,                                                                               \
       OUT_POINTER(gossip_members, gossip_members_free, gossip_leader(it, "n", 1, &out)))           \
     X(gossip_share,                                                                                \

@@ -9,11 +9,12 @@ use std::path::Path;
 use cbindgen::{Builder, Config, ItemType};
 
 /// The files of `src/ffi` in the header's order. Statuses and types come before them.
-pub const SECTIONS: [&str; 26] = [
+pub const SECTIONS: [&str; 27] = [
     "setting",
     "config",
     "config_load",
     "node",
+    "exit",
     "cluster",
     "state",
     "entries",

@@ -339,6 +339,14 @@ gossip_metrics_series(gossip_node node) {
     return owned<gossip_table>(c_out);
 }
 
+/// Reports the error that is ending the application.
+inline result<void>
+gossip_exit_error(gossip_node node, bytes_view error) {
+    const auto status = CLUSTER_GOSSIP_C(gossip_exit_error)(node, data(error), length(error));
+    if (status != GOSSIP_OK) return last_error(status);
+    return {};
+}
+
 /// Bans a member id (it ends at its NUL) from the cluster, until a member lifts the ban.
 inline result<void>
 gossip_ban(gossip_node node, const c_string &member) {

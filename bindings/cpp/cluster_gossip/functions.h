@@ -54,6 +54,7 @@
     X(gossip_metrics) \
     X(gossip_metrics_get) \
     X(gossip_metrics_series) \
+    X(gossip_exit_error) \
     X(gossip_ban) \
     X(gossip_ban_with) \
     X(gossip_unban) \

@@ -4,6 +4,7 @@
 #ifndef CLUSTER_GOSSIP_NODE_HPP
 #define CLUSTER_GOSSIP_NODE_HPP
 
+#include <exception>
 #include <initializer_list>
 
 #include "cluster_gossip/config.hpp"
@@ -88,6 +89,10 @@ public:
     /// so hold no lock that the callback needs. Does not wait for the end inside a callback of this
     /// node. Endpoints are withdrawn and jobs finish first, as in try_close.
     ~node() {
+        if (std::uncaught_exceptions() > 0) {
+            constexpr std::string_view error = "a C++ exception";
+            gossip_exit_error(id_.get(), error.data(), error.size());
+        }
         gossip_withdraw(id_.get());
         gossip_leave_flush(id_.get());
         if (detail::after_callbacks(gossip_close(id_.get())) == GOSSIP_ERR_WOULD_DEADLOCK)

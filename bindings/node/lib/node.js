@@ -41,6 +41,7 @@ const cluster_1 = require("./cluster");
 const config_1 = require("./config");
 const convert_1 = require("./convert");
 const errors_1 = require("./errors");
+const exit_error_1 = require("./exit-error");
 const c = __importStar(require("./generated/calls"));
 const k = __importStar(require("./generated/constants"));
 const leader_1 = require("./leader");
@@ -54,6 +55,7 @@ const wait_1 = require("./wait");
 exports.openNodes = new Map();
 /** @internal By handle, what to call after a node has closed. */
 exports.closeHooks = new Map();
+(0, exit_error_1.reportFailedExit)(exports.openNodes);
 // On other platforms the library leaves by itself, after all of the program's exit handlers.
 if (process.platform === "win32") {
     process.on("exit", listener_1.releaseAllLoops);

@@ -3,6 +3,7 @@ import { AttachedNode } from "./cluster";
 import { asPairs, open, snakeCase, type Sources } from "./config";
 import { cStrings, millis, named } from "./convert";
 import { attempt, GossipError, tolerate } from "./errors";
+import { reportFailedExit } from "./exit-error";
 import * as c from "./generated/calls";
 import * as k from "./generated/constants";
 import type { LiveSettings, Settings } from "./generated/settings";
@@ -25,6 +26,7 @@ import { WAIT_OPTIONS, waitFor, type WaitOptions } from "./wait";
 export const openNodes = new Map<number, Node>();
 /** @internal By handle, what to call after a node has closed. */
 export const closeHooks = new Map<number, () => void>();
+reportFailedExit(openNodes);
 // On other platforms the library leaves by itself, after all of the program's exit handlers.
 if (process.platform === "win32") {
   process.on("exit", releaseAllLoops);

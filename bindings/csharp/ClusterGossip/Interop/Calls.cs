@@ -309,6 +309,13 @@ namespace ClusterGossip.Interop
             return result;
         }
 
+        /// <summary>Reports the error that is ending the application.</summary>
+        internal static void gossip_exit_error(Node node, Bytes error)
+        {
+            int status = TryCalls.gossip_exit_error(node, error);
+            Errors.Check(status);
+        }
+
         /// <summary>
         /// Bans a member id (it ends at its NUL) from the cluster, until a member lifts the ban.
         /// </summary>
@@ -1693,6 +1700,20 @@ namespace ClusterGossip.Interop
             status = Native.gossip_metrics_series(node.NativeId, &resultRaw);
             GC.KeepAlive(node);
             result = status == 0 ? Row.Read(resultRaw) : null!;
+            return status;
+        }
+
+        [MethodImpl(MethodImplOptions.NoInlining)]
+        internal static int gossip_exit_error(Node node, Bytes error)
+        {
+            Arguments.RefuseNull(error.IsNull, nameof(error));
+            int status;
+            fixed (byte* errorAt = error)
+            {
+                status = Native.gossip_exit_error(node.NativeId, errorAt,
+                    (UIntPtr)(uint)error.Length);
+            }
+            GC.KeepAlive(node);
             return status;
         }
 

@@ -659,6 +659,10 @@ namespace ClusterGossip.Interop
         [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
         internal static extern int gossip_metrics_series(ulong node, IntPtr* @out);
 
+        /// <summary>Reports the error that is ending the application.</summary>
+        [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
+        internal static extern int gossip_exit_error(ulong node, byte* error, UIntPtr errorLen);
+
         /// <summary>
         /// Bans a member id (it ends at its NUL) from the cluster, until a member lifts the ban.
         /// </summary>

@@ -68,6 +68,7 @@ export declare function gossip_offsets_get(node: number): Row[];
 export declare function gossip_metrics(node: number, format: number | bigint): Buffer;
 export declare function gossip_metrics_get(node: number): Row[];
 export declare function gossip_metrics_series(node: number): Row[];
+export declare function gossip_exit_error(node: number, error: string | Uint8Array): void;
 export declare function gossip_ban(node: number, member: string): void;
 export declare function gossip_ban_with(node: number, member: string, reason: string, durationMs: number): void;
 export declare function gossip_unban(node: number, member: string): void;

@@ -70,6 +70,7 @@ exports.gossip_offsets_get = gossip_offsets_get;
 exports.gossip_metrics = gossip_metrics;
 exports.gossip_metrics_get = gossip_metrics_get;
 exports.gossip_metrics_series = gossip_metrics_series;
+exports.gossip_exit_error = gossip_exit_error;
 exports.gossip_ban = gossip_ban;
 exports.gossip_ban_with = gossip_ban_with;
 exports.gossip_unban = gossip_unban;
@@ -270,6 +271,7 @@ const offsets_get_ = declare("gossip_offsets_get", "int32", ["uint64", "void *"]
 const metrics_ = declare("gossip_metrics", "int32", ["uint64", "int32", "void *"]);
 const metrics_get_ = declare("gossip_metrics_get", "int32", ["uint64", "void *"]);
 const metrics_series_ = declare("gossip_metrics_series", "int32", ["uint64", "void *"]);
+const exit_error_ = declare("gossip_exit_error", "int32", ["uint64", "void *", "size_t"]);
 const ban_ = declare("gossip_ban", "int32", ["uint64", "str", "void *", "size_t"]);
 const ban_with_ = declare("gossip_ban_with", "int32", ["uint64", "str", "str", "int64", "void *",
     "size_t"]);
@@ -802,6 +804,12 @@ function gossip_metrics_series(node) {
     if (status !== 0)
         throw failure(status, (0, exports.gossip_last_error)(status));
     return takeTable(out0[0]);
+}
+function gossip_exit_error(node, error) {
+    error = (0, convert_1.bytes)(error, "the error");
+    const status = exit_error_(node, error, error.byteLength);
+    if (status !== 0)
+        throw failure(status, (0, exports.gossip_last_error)(status));
 }
 function gossip_ban(node, member) {
     member = (0, convert_1.cString)(member, "the member's id");

@@ -104,6 +104,7 @@ const offsets_get_ = declare("gossip_offsets_get", "int32", ["uint64", "void *"]
 const metrics_ = declare("gossip_metrics", "int32", ["uint64", "int32", "void *"]);
 const metrics_get_ = declare("gossip_metrics_get", "int32", ["uint64", "void *"]);
 const metrics_series_ = declare("gossip_metrics_series", "int32", ["uint64", "void *"]);
+const exit_error_ = declare("gossip_exit_error", "int32", ["uint64", "void *", "size_t"]);
 const ban_ = declare("gossip_ban", "int32", ["uint64", "str", "void *", "size_t"]);
 const ban_with_ = declare("gossip_ban_with", "int32", ["uint64", "str", "str", "int64", "void *",
   "size_t"]);
@@ -630,6 +631,12 @@ export function gossip_metrics_series(node: number): Row[] {
   const status: number = metrics_series_(node, out0);
   if (status !== 0) throw failure(status, gossip_last_error(status));
   return takeTable(out0[0]!);
+}
+
+export function gossip_exit_error(node: number, error: string | Uint8Array): void {
+  error = bytes(error, "the error");
+  const status: number = exit_error_(node, error, error.byteLength);
+  if (status !== 0) throw failure(status, gossip_last_error(status));
 }
 
 export function gossip_ban(node: number, member: string): void {

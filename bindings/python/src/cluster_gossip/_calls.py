@@ -418,6 +418,18 @@ def gossip_metrics_series(node: Id) -> list[Row]:
     return data
 
 
+# Reports the error that is ending the application.
+def gossip_exit_error(node: Id, error: str | bytes) -> None:
+    library = load()
+    if type(error) is str:
+        error = error.encode()
+    elif type(error) is not bytes:
+        error = _marshal.c_bytes("the error", error)
+    status = library.gossip_exit_error(node, error, len(error))
+    if status:
+        raise _marshal.error(status)
+
+
 # Bans a member id (it ends at its NUL) from the cluster, until a member lifts the ban.
 def gossip_ban(node: Id, member: str) -> None:
     library = load()

@@ -131,6 +131,8 @@ FUNCTIONS: Dict[str, Tuple[Any, Tuple[Any, ...]]] = {
     "gossip_metrics_get": (c_int32, (c_uint64, POINTER(c_void_p))),
     # Exports the series of GOSSIP_FORMAT_PROMETHEUS as a table, in the order of that text.
     "gossip_metrics_series": (c_int32, (c_uint64, POINTER(c_void_p))),
+    # Reports the error that is ending the application.
+    "gossip_exit_error": (c_int32, (c_uint64, c_void_p, c_size_t)),
     # Bans a member id (it ends at its NUL) from the cluster, until a member lifts the ban.
     "gossip_ban": (c_int32, (c_uint64, c_char_p, c_void_p, c_size_t)),
     # Bans a member id like gossip_ban, with a reason and a duration.

@@ -17,7 +17,7 @@ from types import TracebackType
 from typing import TYPE_CHECKING, Callable, Dict, Iterator, List, Optional, Tuple, Type, Union
 from typing import Any as AnyType
 
-from . import _calls, _constants, _exit, _green, _loader, _loops, _requests, _work, errors
+from . import _calls, _constants, _exit, _exit_error, _green, _loader, _loops, _requests, _work, errors
 from ._constants import NodeState
 from ._dispatch import callback_reader, dispatcher_thread, end_callbacks, quiesce_callbacks
 from ._marshal import c_text
@@ -48,6 +48,7 @@ def _abandon(library: ctypes.CDLL, node: c_uint64, owner: weakref.ref[Node]) -> 
     try:
         open_node = owner()
         if open_node is not None:
+            _exit_error.report_uncaught(node.value)
             # An exit waits for no handler.
             _loops.exit_all_loops(node.value)
             if reader := callback_reader():
@@ -426,6 +427,7 @@ class Node(Members, Messaging, Services, Schedules):
         error: Optional[BaseException],
         trace: Optional[TracebackType],
     ) -> None:
+        _exit_error.report(self._id, error)
         self.close()
 
     async def __aenter__(self) -> Node:
@@ -437,4 +439,5 @@ class Node(Members, Messaging, Services, Schedules):
         error: Optional[BaseException],
         trace: Optional[TracebackType],
     ) -> None:
+        _exit_error.report(self._id, error)
         await self.aclose()
