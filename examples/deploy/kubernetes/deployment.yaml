@@ -12,7 +12,7 @@ spec:
     metadata:
       labels: {app: shop, component: service}
     spec:
-      terminationGracePeriodSeconds: 40
+      terminationGracePeriodSeconds: 45
       # Spreads the pods, so that a lost node takes few of them.
       topologySpreadConstraints:
         - maxSkew: 1
@@ -43,6 +43,10 @@ spec:
           readinessProbe:
             httpGet: {path: /ready, port: http}
             periodSeconds: 2
+          # Keeps serving until the proxies of Services and Ingresses have dropped the pod.
+          lifecycle:
+            preStop:
+              exec: {command: [sleep, "5"]}
           resources:
             requests: {cpu: 50m, memory: 64Mi}
           securityContext:

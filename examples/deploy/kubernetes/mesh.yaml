@@ -18,7 +18,7 @@ spec:
         config.linkerd.io/skip-inbound-ports: "4711"
         config.linkerd.io/skip-outbound-ports: "4711"
     spec:
-      terminationGracePeriodSeconds: 40
+      terminationGracePeriodSeconds: 45
       # Spreads the pods, so that a lost node takes few of them.
       topologySpreadConstraints:
         - maxSkew: 1
@@ -49,6 +49,10 @@ spec:
           readinessProbe:
             httpGet: {path: /ready, port: http}
             periodSeconds: 2
+          # Keeps serving until the proxies of Services and Ingresses have dropped the pod.
+          lifecycle:
+            preStop:
+              exec: {command: [sleep, "5"]}
           resources:
             requests: {cpu: 50m, memory: 64Mi}
           securityContext:
