@@ -25,6 +25,8 @@ mod messages;
 mod monitoring;
 #[path = "command/neighbors.rs"]
 mod neighbors;
+#[path = "command/outages.rs"]
+mod outages;
 #[path = "command/owners.rs"]
 mod owners;
 #[path = "command/protobuf.rs"]

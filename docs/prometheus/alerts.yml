@@ -206,7 +206,8 @@ groups:
     rules:
       - alert: GossipProblem
         expr: >-
-          cluster_gossip_finding{level="problem",kind!~"endpoint_.*|service_down|schedule_.*"}
+          cluster_gossip_finding{level="problem",
+          kind!~"endpoint_.*|service_down|schedule_(failing|overdue)"}
           and on (job, instance, level) min_over_time(cluster_gossip_findings[2m]) > 0
           and on (job, instance, level) cluster_gossip_findings offset 2m
         labels: { severity: critical }

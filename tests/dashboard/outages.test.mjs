@@ -31,7 +31,7 @@ describe("outages", { concurrency: 4 }, () => {
   drill("hung member", async (lab, [a]) => {
     const victim = await lab.agent(VICTIM);
     await lab.open();
-    await lab.shows(".service", "checkout: 3 of 3");
+    await lab.shows(".group", "checkout: 3 of 3 alive");
     victim.kill("SIGSTOP");
     await untilForgotten(a);
     await lab.shows(".finding", "problem", VICTIM, "port was still open");
@@ -47,19 +47,19 @@ describe("outages", { concurrency: 4 }, () => {
     await lab.shows(".tile", "1 dead");
     await lab.screenshot("lost");
     assert.equal(await lab.run("retire", VICTIM), 0);
-    await lab.shows(".service", "checkout: 2 of 2");
+    await lab.shows(".group", "checkout: 2 of 2 alive");
     await lab.reopen();
-    await lab.shows(".service", "checkout: 2 of 2");
+    await lab.shows(".group", "checkout: 2 of 2 alive");
   });
 
   drill("late replacement", async (lab, [a, b]) => {
     await lab.open();
-    await lab.shows(".service", "checkout: 2 of 2");
+    await lab.shows(".group", "checkout: 2 of 2 alive");
     b.kill();
     await untilForgotten(a);
     await lab.shows(".finding", "still missing", PODS[1]);
     lab.add(VICTIM);
-    await lab.shows(".service", "checkout: 2 of 2");
+    await lab.shows(".group", "checkout: 2 of 2 alive");
   });
 
   drill("death before a rollout", async (lab, [a, b, c]) => {
@@ -70,7 +70,7 @@ describe("outages", { concurrency: 4 }, () => {
     lab.nodes.reverse();
     await lab.open();
     await lab.shows(".finding", "still missing", PODS[2]);
-    await lab.shows(".service", "payments: 0 of 1");
+    await lab.shows(".group", "payments: 0 of 1 alive");
   });
 
   drill("partition seen from the minority", async (lab, [a, b, c]) => {
@@ -126,7 +126,7 @@ describe("outages", { concurrency: 4 }, () => {
     await lab.shows(".finding", "Registry not readable");
     await lab.headline("Unhealthy");
     list(a.address, c.address);
-    await lab.shows(".service", "checkout: 1 of 1");
+    await lab.shows(".group", "checkout: 1 of 1 alive");
   });
 
   drill("full restart", async (lab, nodes) => {

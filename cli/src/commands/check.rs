@@ -1,9 +1,12 @@
 //! `check`: diagnoses the cluster, and names the remedy for each finding.
 
+use std::collections::BTreeSet;
+
 use cluster_gossip::{Entry, MemberStatus};
 use serde_json::json;
 
 use crate::failure::{Failure, Outcome};
+use crate::health::applications::Applications;
 use crate::health::finding::first_of;
 use crate::health::probes::{self, Probes};
 use crate::health::registry::Registry;
@@ -29,7 +32,8 @@ pub fn check(options: &Options, out: &mut Output) -> Outcome {
     let probes = Probes::run(&Visitor::new(&options.access, &node)?, &node, &seeds, &[])?;
     let accused = node.accusations()?;
     let schedules = candidates::or_empty(node.schedules())?;
-    let all = diagnosis::diagnose(&node, &accused, &probes, &leaders, &schedules)?;
+    let mut all = diagnosis::diagnose(&node, &accused, &probes, &leaders, &schedules)?;
+    all.extend(Applications::read(&node)?.findings(&BTreeSet::new()));
     let [findings, mut warnings, notices] =
         [Severity::Problem, Severity::Warning, Severity::Notice]
             .map(|level| Vec::from_iter(all.iter().filter(|it| it.severity == level).cloned()));

@@ -1,8 +1,11 @@
 //! `services` and `schedules`: list what the applications have registered, and its health.
 
+use std::time::Duration;
+
 use cluster_gossip::ScheduleStatus;
 
 use crate::failure::{Failure, Outcome};
+use crate::health::applications::Applications;
 use crate::options::Options;
 use crate::output::directory::Directory;
 use crate::output::schedules::{self, relative};
@@ -12,14 +15,15 @@ use crate::session::access::observer;
 /// Lists the endpoints of all services, or of the service `only`.
 pub fn services(options: &Options, out: &mut Output, only: Option<&str>) -> Outcome {
     let node = observer(&options.access)?;
-    let (mut all, directory) = (node.services()?, Directory::read(&node)?);
+    let mut all = Applications::read(&node)?.running().services.clone();
+    let directory = Directory::read(&node)?;
     all.retain(|name, _| only.is_none_or(|only| only == name));
     if out.is_json() {
         out.json(&all.iter().map(|(name, each)| services::json(&directory, name, each)).collect())?;
     } else if !all.is_empty() {
         let mut rows = Vec::new();
-        for (name, endpoints) in &all {
-            rows.extend(endpoints.iter().map(|each| {
+        for (name, service) in &all {
+            rows.extend(service.endpoints.iter().map(|each| {
                 [
                     name.clone(),
                     each.endpoint.clone(),
@@ -29,11 +33,21 @@ pub fn services(options: &Options, out: &mut Output, only: Option<&str>) -> Outc
                     each.reason.clone(),
                 ]
             }));
+            rows.extend(service.lost.iter().map(|lost| {
+                let member = directory.label_as(&lost.member, &lost.name);
+                let since = time(Duration::from_secs_f64(lost.age));
+                [name.clone(), "-".into(), member, lost.state().into(), since, lost.reason()]
+            }));
+            if service.expected() == 0 && service.is_down() {
+                let (none, reason) = (|| "-".to_owned(), service.problem().unwrap_or_default());
+                rows.push([name.clone(), none(), none(), "down".into(), none(), reason]);
+            }
         }
         rows.sort();
         out.table(["SERVICE", "ENDPOINT", "MEMBER", "STATE", "SINCE", "REASON"], &rows)?;
     }
-    if all.is_empty() { Err(not_found("service", only)) } else { Ok(()) }
+    let is_registered = all.values().any(|service| !service.endpoints.is_empty());
+    if is_registered { Ok(()) } else { Err(not_found("service", only)) }
 }
 
 /// Lists all schedules, or the schedule `only`.

@@ -7,7 +7,7 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::time::{Duration, Instant};
 
-use cluster_gossip::{Election, Member};
+use cluster_gossip::{Election, Member, ScheduleStatus};
 
 use super::candidates::election_time;
 use super::finding::{Finding, Severity, names};
@@ -55,6 +55,14 @@ impl Abandoned {
         // Notices must not push out a warning.
         self.ended.make_contiguous().sort_by_key(|(_, seen, _)| !seen.had_standby);
         self.ended.truncate(ENDED_MAX);
+    }
+
+    /// Forgets the elections of schedules, which have a status of their own. Their records may be
+    /// deleted later, and nothing would then show what these elections were for.
+    pub(super) fn forget(&mut self, schedules: &[ScheduleStatus]) {
+        let is_job = |name: &String| schedules.iter().all(|schedule| schedule.name != *name);
+        self.running.retain(|name, _| is_job(name));
+        self.ended.retain(|(name, ..)| is_job(name));
     }
 
     pub(super) fn findings(&self, keep: Duration) -> impl Iterator<Item = Finding> {

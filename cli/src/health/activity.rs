@@ -5,6 +5,8 @@ use std::time::{Duration, Instant};
 
 use cluster_gossip::{Entry, Event, EventKinds, Filter};
 
+use crate::session::guest::is_transient;
+
 /// Time over which rates are averaged.
 const WINDOW: Duration = Duration::from_secs(10);
 
@@ -63,6 +65,9 @@ impl Activity {
                 self.rates.retain(|_, rate| rate.per_second(now) >= RATE_MIN);
                 self.tidied_at = now;
             }
+            return;
+        }
+        if event.member().is_some_and(is_transient) {
             return;
         }
         self.events.push_front((now, event));

@@ -11,7 +11,7 @@ use super::{candidates, endpoints, jobs, paths};
 use crate::failure::Outcome;
 use crate::output::ban_text;
 use crate::output::directory::Directory;
-use crate::session::guest::is_transient;
+use crate::session::guest::{TRANSIENT_TAG, is_transient};
 
 pub(super) const REPAIR_NETWORK: &str = "Repair the network or firewall between the sides.";
 
@@ -29,7 +29,9 @@ pub fn diagnose(
     let accused = |each: &Accusation| {
         of_accusation(each, probes.sides.get(&each.member).map(Vec::as_slice), &members)
     };
-    let mut findings: Vec<Finding> = accusations.iter().map(accused).collect();
+    // A command that is killed leaves no gap.
+    let lasting = accusations.iter().filter(|each| !each.tags.contains_key(TRANSIENT_TAG));
+    let mut findings: Vec<Finding> = lasting.map(accused).collect();
     findings.extend(probes.seeds.iter().cloned());
     findings.extend(node.bans()?.iter().map(|ban| of_ban(&directory, ban)));
     findings.extend(paths::examine(node, &members, &probes.without_tcp)?);

@@ -11,10 +11,6 @@ use crate::output::directory::Directory;
 /// An endpoint that takes longer to start is not part of a normal rollout.
 const START_TIME: Duration = Duration::from_secs(30);
 
-/// How the reason begins once the probe has failed for [`START_TIME`]. The new reason resets the
-/// endpoint's age.
-const PROBE_FAILED: &str = "it accepts no connections";
-
 pub fn is_unhealthy(endpoint: &ServiceEndpoint) -> bool {
     matches!(endpoint.state, EndpointState::Failing | EndpointState::Unresponsive)
 }
@@ -61,7 +57,7 @@ fn of_endpoint(directory: &Directory, service: &str, of: &ServiceEndpoint) -> Op
             "Its process is running, but its event loop or health check is blocked. Take a stack \
              dump, and restart it.",
         ),
-        EndpointState::Starting if of.age > START_TIME || of.reason.starts_with(PROBE_FAILED) => (
+        EndpointState::Starting if of.age > START_TIME => (
             Severity::Warning,
             "endpoint_starting",
             "Endpoint does not start",

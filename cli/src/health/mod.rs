@@ -4,10 +4,12 @@
 
 mod abandoned;
 pub mod activity;
+pub mod applications;
 pub mod candidates;
 pub mod diagnosis;
 pub mod endpoints;
 pub mod finding;
+pub mod groups;
 mod history;
 mod identity;
 mod jobs;
@@ -20,10 +22,11 @@ pub mod registry;
 mod replacements;
 mod replicas;
 mod restarts;
-pub mod services;
+mod snapshot;
 mod versions;
 mod warnings;
 mod workload;
 
 pub use finding::{Finding, Severity};
 pub use monitor::{Monitor, unreachable_cluster};
+pub use snapshot::Snapshot;

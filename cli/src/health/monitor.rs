@@ -13,9 +13,11 @@ use cluster_gossip::{
 };
 
 use super::abandoned::Abandoned;
+use super::applications::Applications;
 use super::candidates::election_time;
 use super::diagnosis::{REPAIR_NETWORK, diagnose};
 use super::finding::{Finding, Severity, VISITS_MAX, first_of};
+use super::groups::{self, Group};
 use super::history::History;
 use super::lost_members::LostMembers;
 use super::lost_values::LostValues;
@@ -24,7 +26,7 @@ use super::registry::{Registry, Verdict};
 use super::replacements::Replacements;
 use super::replicas::ROLLOUT_TIME;
 use super::restarts::Restarts;
-use super::services::{self, Service};
+use super::snapshot::Snapshot;
 use super::versions;
 use super::warnings::Published;
 use crate::failure::Outcome;
@@ -79,7 +81,8 @@ pub struct Monitor {
     lost_members: LostMembers,
     lost_values: LostValues,
     registry: Registry,
-    services: BTreeMap<String, Service>,
+    groups: BTreeMap<String, Group>,
+    applications: Applications,
 }
 
 impl Monitor {
@@ -90,6 +93,7 @@ impl Monitor {
         Ok(Monitor {
             visitor: Arc::new(Visitor::new(&access, &node)?.quiet()),
             seeds: probes::seeds(&node, spare)?,
+            applications: Applications::new(&node)?,
             node,
             proven_seeds: BTreeSet::new(),
             probes: Probes::default(),
@@ -106,37 +110,30 @@ impl Monitor {
             lost_members: LostMembers::default(),
             lost_values: LostValues::default(),
             registry: Registry::default(),
-            services: BTreeMap::new(),
+            groups: BTreeMap::new(),
         })
     }
 
-    /// The last known elections.
-    pub fn elections(&self) -> &[Election] {
-        &self.elections
-    }
-
-    /// The services by name. Empty while the cluster is unreachable.
-    pub fn services(&self) -> &BTreeMap<String, Service> {
-        &self.services
-    }
-
-    /// The dead members that are still reported, although the member list has dropped them.
-    pub fn lost_members(&self) -> Vec<Accusation> {
-        self.lost_members.list()
-    }
-
-    /// The current findings, most severe first. Does not block. Call it about once a second.
-    pub fn poll(&mut self) -> Outcome<Vec<Finding>> {
+    /// Diagnoses the cluster. Does not block. Call it about once a second.
+    pub fn poll(&mut self) -> Outcome<Snapshot> {
         let accused = self.node.accusations()?;
         self.collect_probes();
-        self.services.clear();
+        self.groups.clear();
         let is_connected = self.node.state() == NodeState::Joined;
         let mut findings = if is_connected { self.examine(&accused)? } else { self.disconnected() };
         findings.sort_by_key(|finding| finding.severity);
         let is_healthy = findings.iter().all(|finding| finding.severity != Severity::Problem);
         let interval = if is_healthy { INTERVAL_HEALTHY } else { INTERVAL_UNHEALTHY };
         self.probe_if_due(&accused, is_connected, interval)?;
-        Ok(findings)
+        Ok(Snapshot {
+            findings,
+            elections: self.elections.clone(),
+            schedules: self.schedules.clone(),
+            running: self.applications.running().clone(),
+            groups: self.groups.clone(),
+            lost_members: self.lost_members.list(),
+            present: self.node.members()?.iter().map(|member| member.id().to_owned()).collect(),
+        })
     }
 
     fn examine(&mut self, accused: &[Accusation]) -> Outcome<Vec<Finding>> {
@@ -150,6 +147,7 @@ impl Monitor {
         let grace =
             Config::parse_duration(&self.node.setting("departed_grace")?).unwrap_or_default();
         self.abandoned.update(&self.elections, grace);
+        self.abandoned.forget(&self.schedules);
         let members = self.node.members()?;
         self.lost_members.update(&self.node, accused, &members)?;
         let lost = self.lost_members.list();
@@ -179,7 +177,10 @@ impl Monitor {
         let replaced = findings.iter().filter(|found| found.is_replaced);
         let replaced: BTreeSet<&String> = replaced.map(|found| &found.subject).collect();
         dead.retain(|death| !replaced.contains(&death.member));
-        self.services = services::count(&members, &dead, &self.registry);
+        self.groups = groups::count(&members, &dead, &self.registry);
+        let successor = |id: &str| self.replacements.successor(id).map(str::to_owned);
+        self.applications.update(&self.node, &lost, successor)?;
+        findings.extend(self.applications.findings(&dead.iter().map(|it| &*it.member).collect()));
 
         self.review_vacancies(&mut findings);
         if let Ok(versions) = self.node.shared_versions() {
@@ -190,9 +191,7 @@ impl Monitor {
         findings.extend(self.lost_values.finding());
         findings.extend(self.registry.findings(&dead));
         findings.extend(self.registry.suggestion(&self.node)?);
-        // A schedule that nobody registers has its own status, and may have been removed.
-        let is_job = |found: &Finding| self.schedules.iter().all(|it| it.name != found.subject);
-        findings.extend(self.abandoned.findings(grace).filter(is_job));
+        findings.extend(self.abandoned.findings(grace));
         findings.extend(self.restarts.update(&members));
         findings.extend(Published::read(&self.node)?.plaintext(&directory));
         findings.extend(self.incomplete_view()?);

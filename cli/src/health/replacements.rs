@@ -162,6 +162,11 @@ impl Replacements {
         self.shrunk.get(id).copied()
     }
 
+    /// The ID of the member that has replaced this ID.
+    pub(super) fn successor(&self, id: &str) -> Option<&str> {
+        self.successors.get(id).map(|successor| &*successor.id)
+    }
+
     /// Name and address of the member that has replaced this ID.
     pub(super) fn of(&self, id: &str) -> Option<&str> {
         self.successors.get(id).map(|successor| &*successor.label)

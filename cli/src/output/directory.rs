@@ -7,6 +7,7 @@ use std::ops::Bound::{Excluded, Unbounded};
 use cluster_gossip::{Accusation, Event, Member, MemberStatus, Node};
 
 use crate::failure::{Failure, Outcome};
+use crate::output::author;
 use crate::output::text::{escape, fits};
 
 /// Number of digits of a short id, as in log lines, unless more are needed to make it unique.
@@ -130,9 +131,11 @@ impl Directory {
         banned.map(|(id, _)| id.as_str())
     }
 
-    /// The name of a member, not escaped; empty if it is unknown.
-    pub fn name(&self, id: &str) -> &str {
-        self.by_id.get(id).map_or("", |known| &known.name)
+    /// The name of a member, not escaped; empty if it is unknown. The ID of a command that has
+    /// exited still names its author.
+    pub fn name<'a>(&'a self, id: &'a str) -> &'a str {
+        let author = || author::split(id).map_or("", |(author, _)| author);
+        self.by_id.get(id).map_or_else(author, |known| &known.name)
     }
 
     /// The name of a member, or its short id if it has none. Not escaped.
@@ -142,6 +145,9 @@ impl Directory {
 
     /// A beginning of a random id that no other id has. Other ids stay whole. Not escaped.
     pub fn short<'a>(&self, id: &'a str) -> &'a str {
+        if let Some((_, digits)) = author::split(id) {
+            return digits;
+        }
         if form(id) != Form::Random {
             return id;
         }
@@ -264,7 +270,8 @@ impl Directory {
 
     fn may_be_id(&self, text: &str) -> bool {
         let like = form(text);
-        like == Form::Random || self.by_id.keys().any(|id| form(id) == like)
+        like == Form::Random
+            || self.by_id.keys().any(|id| form(id) == like && author::split(id).is_none())
     }
 
     fn ambiguous(&self, text: &str, ids: &[&str]) -> Failure {

@@ -2,6 +2,7 @@
 //! formats. The submodules name members, format events and elections, escape untrusted text, and
 //! handle standard error, the progress bar and the terminal. Nothing here opens a node.
 
+pub mod author;
 pub mod directory;
 pub mod elections;
 pub mod events;
@@ -152,7 +153,12 @@ pub fn count_of(count: u64, noun: &str) -> String {
 pub fn show(value: Option<&Value>) -> String {
     match value {
         None => "(deleted)".to_owned(),
-        Some(Value::Text(text) | Value::Json(text)) => escape(text),
+        Some(Value::Text(text)) => escape(text),
+        // An escaped line break would make it invalid. JSON strings cannot contain these.
+        Some(Value::Json(text)) => {
+            let parts = text.split(['\n', '\r', '\t']).map(|part| part.trim_matches(' '));
+            escape(&Vec::from_iter(parts.filter(|part| !part.is_empty())).join(" "))
+        }
         Some(Value::Bool(value)) => value.to_string(),
         Some(Value::Int(value)) => value.to_string(),
         Some(Value::Double(value)) => {
@@ -354,6 +360,12 @@ mod tests {
         let value = Value::Json(r#"{"a":[1,null]}"#.into());
         assert_eq!(show(Some(&value)), r#"{"a":[1,null]}"#);
         assert_eq!(value_json(Some(&value)), json!({ "a": [1, null] }));
+    }
+
+    #[test]
+    fn multi_line_json_is_shown_as_valid_json() {
+        let value = Value::Json("{\r\n\t\"a\": \" b\\n \",\n  \"c\":\t1\n}\n".into());
+        assert_eq!(show(Some(&value)), r#"{ "a": " b\n ", "c": 1 }"#);
     }
 
     #[test]

@@ -3,18 +3,9 @@
 use cluster_gossip::ServiceEndpoint;
 use serde_json::{Value, json};
 
-use crate::health::endpoints::{fails_open, is_healthy, is_unhealthy};
+use crate::health::applications::{Lost, ServiceState};
+use crate::health::endpoints::fails_open;
 use crate::output::directory::Directory;
-
-/// One word for the endpoints of a service. A rollout does not degrade it.
-pub fn status(endpoints: &[ServiceEndpoint]) -> &'static str {
-    match (endpoints.iter().any(is_healthy), endpoints.iter().any(is_unhealthy)) {
-        (true, false) => "healthy",
-        (true, true) => "degraded",
-        (false, true) => "unhealthy",
-        (false, false) => "unavailable",
-    }
-}
 
 pub fn endpoint_json(directory: &Directory, endpoint: &ServiceEndpoint) -> Value {
     json!({
@@ -27,12 +18,27 @@ pub fn endpoint_json(directory: &Directory, endpoint: &ServiceEndpoint) -> Value
     })
 }
 
-pub fn json(directory: &Directory, name: &str, endpoints: &[ServiceEndpoint]) -> Value {
-    let rows: Vec<_> = endpoints.iter().map(|each| endpoint_json(directory, each)).collect();
+/// A lost replica, with the fields of an endpoint.
+pub fn lost_json(lost: &Lost) -> Value {
+    json!({
+        "member": lost.member,
+        "name": lost.name,
+        "endpoint": lost.endpoint,
+        "state": lost.state(),
+        "reason": lost.reason(),
+        "since": lost.age,
+    })
+}
+
+pub fn json(directory: &Directory, name: &str, service: &ServiceState) -> Value {
+    let endpoints = service.endpoints.iter().map(|each| endpoint_json(directory, each));
     json!({
         "name": name,
-        "status": status(endpoints),
-        "fails_open": fails_open(endpoints),
-        "endpoints": rows,
+        "status": service.status(),
+        "healthy": service.healthy(),
+        "expected": service.expected(),
+        "fails_open": fails_open(&service.endpoints),
+        "endpoints": endpoints.collect::<Value>(),
+        "lost": service.lost.iter().map(lost_json).collect::<Value>(),
     })
 }

@@ -8,6 +8,7 @@ use cluster_gossip::{Config, ErrorKind, Member, Node, NodeState, SealMode, clust
 
 use crate::failure::{Failure, Outcome};
 use crate::options::Access;
+use crate::output::author;
 use crate::output::progress::Progress;
 use crate::output::{note, time};
 use crate::session::guest::{self, COMMAND_TAG, Guest, TRANSIENT_TAG, given_seeds, with_any_port};
@@ -144,7 +145,18 @@ fn with_command_tag(config: Config, access: &Access, command: &str) -> Config {
 /// Opens a member for one command. Its tag lets handlers ignore its arrival and departure.
 pub fn transient_member(access: &Access) -> Outcome<Node> {
     let Guest { config, spare, .. } = member_settings(access)?;
-    open(access, config.tag(TRANSIENT_TAG, "1"), spare.as_deref())
+    open(access, as_command(config, access)?, spare.as_deref())
+}
+
+/// Tags a member as transient, and names it after its author, unless options say otherwise.
+fn as_command(mut config: Config, access: &Access) -> Outcome<Config> {
+    let author = author::current();
+    for (setting, value) in [("id", author::new_id(&author)), ("name", author)] {
+        if !is_option(access, setting) {
+            config.set(setting, &value)?;
+        }
+    }
+    Ok(config.tag(TRANSIENT_TAG, "1"))
 }
 
 /// Leaves, and allows `timeout` for handing off more writes than `leave_timeout` is meant for.
@@ -171,7 +183,7 @@ pub fn saving_member(access: &Access) -> Outcome<Node> {
         return Err(Failure::Usage(text.into()));
     }
     let Guest { config, spare, .. } = member_settings(access)?;
-    open(access, config.shared_file(path).tag(TRANSIENT_TAG, "1"), spare.as_deref())
+    open(access, as_command(config.shared_file(path), access)?, spare.as_deref())
 }
 
 /// Opens the member of `lead`. With a `bind` of its own it may be the first of the seeds, which

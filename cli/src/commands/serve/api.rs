@@ -187,8 +187,9 @@ async fn leaders(State(site): State<Arc<Site>>) -> Answer<Json> {
 
 /// All registered services, ordered by name.
 async fn all_services(State(site): State<Arc<Site>>) -> Answer<Json> {
-    let (all, directory) = (site.node.services()?, Directory::read(&site.node)?);
-    Ok(Json(all.iter().map(|(name, each)| services::json(&directory, name, each)).collect()))
+    let (snapshot, directory) = (site.snapshot(), Directory::read(&site.node)?);
+    let all = snapshot.running.services.iter();
+    Ok(Json(all.map(|(name, each)| services::json(&directory, name, each)).collect()))
 }
 
 /// All schedules, ordered by name.

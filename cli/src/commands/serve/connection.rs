@@ -64,7 +64,7 @@ impl Connection {
     /// The cluster's name, which is empty until the first connection, and its findings.
     pub fn health(&self) -> cluster_gossip::Result<(String, Vec<Finding>)> {
         if let Some(site) = self.site.get() {
-            return Ok((site.node.setting("cluster")?, site.findings()));
+            return Ok((site.node.setting("cluster")?, site.snapshot().findings.clone()));
         }
         let cause = self.cause.lock().unwrap_or_else(PoisonError::into_inner).clone();
         Ok((String::new(), vec![unreachable_cluster(cause)]))

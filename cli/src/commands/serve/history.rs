@@ -1,14 +1,15 @@
 //! The dashboard's event log: membership changes, new leaders, and findings as they come and go.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::{Instant, SystemTime, UNIX_EPOCH};
 
 use cluster_gossip::{Election, Event};
 use serde_json::{Value, json};
 
-use crate::health::{Finding, Severity};
+use crate::health::{Finding, Severity, Snapshot};
 use crate::output::directory::Directory;
 use crate::output::events;
+use crate::session::guest::is_transient;
 
 /// Enough for a rollout of a large cluster, in a few megabytes.
 const EVENTS_MAX: usize = 5000;
@@ -18,8 +19,10 @@ pub struct History {
     /// The newest event is the first.
     events: VecDeque<(Instant, Value)>,
     last_id: u64,
-    /// The open findings, by kind and subject.
-    findings: BTreeMap<(&'static str, String), Finding>,
+    /// The open findings, by kind, subject and service.
+    findings: BTreeMap<(&'static str, String, Option<String>), Finding>,
+    /// The services that have been logged as stopped.
+    stopped: BTreeSet<String>,
     /// The last term of each election.
     terms: BTreeMap<String, u64>,
 }
@@ -34,6 +37,9 @@ impl History {
     }
 
     pub fn add_event(&mut self, event: &Event) {
+        if event.member().is_some_and(is_transient) {
+            return;
+        }
         // These events carry their member's name.
         let directory = Directory::default();
         if let Some((text, json)) =
@@ -47,7 +53,15 @@ impl History {
         }
     }
 
-    pub fn track_findings(&mut self, findings: &[Finding]) {
+    /// Logs what has changed since the last diagnosis.
+    pub fn track(&mut self, snapshot: &Snapshot) {
+        self.track_findings(snapshot);
+        self.track_stops(snapshot);
+        self.track_leaders(&snapshot.elections);
+    }
+
+    fn track_findings(&mut self, snapshot: &Snapshot) {
+        let findings = &snapshot.findings;
         let row = |kind: Value, finding: &Finding| {
             json!({
                 "kind": kind,
@@ -64,8 +78,10 @@ impl History {
         let is_logged =
             |found: &&Finding| found.severity != Severity::Notice || found.kind == "lost";
         for finding in findings.iter().filter(is_logged) {
-            let key = (finding.kind, finding.subject.clone());
-            if before.remove(&key).is_none() && !self.findings.contains_key(&key) {
+            let key = (finding.kind, finding.subject.clone(), finding.service.clone());
+            // It is news if a service whose checks fail loses its endpoints altogether.
+            let is_known = |known: Finding| known.service.is_none() || known.title == finding.title;
+            if !before.remove(&key).is_some_and(is_known) && !self.findings.contains_key(&key) {
                 self.push(row(json!(finding.severity), finding));
             }
             self.findings.insert(key, finding.clone());
@@ -77,12 +93,29 @@ impl History {
             if is_blind {
                 self.findings.insert(key, finding);
             } else if !self.findings.values().any(is_open) {
-                self.push(row("cleared".into(), &finding));
+                self.push(match snapshot.is_repaired(&finding) {
+                    true => row("cleared".into(), &finding),
+                    false => {
+                        let text = format!("{}. It is gone, and was not repaired", finding.text);
+                        row("ended".into(), &Finding { text, ..finding })
+                    }
+                });
             }
         }
     }
 
-    pub fn track_leaders(&mut self, elections: &[Election]) {
+    fn track_stops(&mut self, snapshot: &Snapshot) {
+        let before = std::mem::take(&mut self.stopped);
+        for (name, _) in snapshot.running.services.iter().filter(|it| it.1.status() == "stopped") {
+            if !before.contains(name) {
+                let text = format!("the service \"{name}\" has stopped");
+                self.push(json!({ "kind": "stopped", "text": text, "service": name }));
+            }
+            self.stopped.insert(name.clone());
+        }
+    }
+
+    fn track_leaders(&mut self, elections: &[Election]) {
         let before = std::mem::take(&mut self.terms);
         for Election { name, leader, .. } in elections {
             let Some((member, term)) = leader else { continue };
@@ -117,5 +150,7 @@ fn continues(open: &Finding, ended: &Finding) -> bool {
     let is_partition = !open.sides.is_empty() && !ended.sides.is_empty();
     // A failed job stays a warning for long, and must not hide the recovery of its member.
     let is_same = !open.subject.is_empty() && open.subject == ended.subject;
-    is_merged || is_partition || is_same && open.election == ended.election
+    // A member's services fail independently, and a schedule may have the name of a service.
+    let is_same_part = open.service == ended.service && open.schedule == ended.schedule;
+    is_merged || is_partition || is_same && open.election == ended.election && is_same_part
 }

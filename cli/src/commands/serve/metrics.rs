@@ -23,13 +23,18 @@ pub async fn scrape(
     let mut text = String::new();
     let site = connection.site();
     if let Some(site) = &site {
-        let registered = site.node.services().unwrap_or_default();
+        let snapshot = site.snapshot();
+        let (services, groups) = (&snapshot.running.services, &snapshot.groups);
+        let mut registered = site.node.services().unwrap_or_default();
+        // A service that is down keeps its series, on which its alert depends.
+        for (name, _) in services.iter().filter(|(_, service)| service.is_down()) {
+            registered.entry(name.clone()).or_default();
+        }
         text += &site.node.metrics()?.with_services(registered).to_string();
-        let services = site.services();
-        let alive = services.iter().map(|(name, each)| (label("service", name), each.alive));
-        text += &gauge("service_members", "Members of a service that are alive and synced", alive);
-        let expected = services.iter().map(|(name, each)| (label("service", name), each.expected));
-        text += &gauge("service_members_expected", "Members that a service should have", expected);
+        let alive = groups.iter().map(|(name, each)| (label("service", name), each.alive));
+        text += &gauge("service_members", "Members of a group that are alive and synced", alive);
+        let expected = groups.iter().map(|(name, each)| (label("service", name), each.expected));
+        text += &gauge("service_members_expected", "Members that a group should have", expected);
     }
     text += &of_findings(&connection.health()?.1);
     let mut response = metrics_response(&text);

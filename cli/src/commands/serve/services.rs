@@ -2,64 +2,108 @@
 
 use std::time::SystemTime;
 
-use cluster_gossip::{ScheduleStatus, ServiceEndpoint};
+use cluster_gossip::ScheduleStatus;
 use serde_json::{Value, json};
 
 use super::paging::Params;
 use super::response::Answer;
 use super::site::Site;
-use crate::health::endpoints::{is_healthy, is_unhealthy};
+use crate::health::applications::ServiceState;
 use crate::output::directory::Directory;
 use crate::output::{schedules, services};
 
-/// Statuses in the order of the attention that they need. All others come after these.
-const URGENCY: [&str; 7] =
-    ["unhealthy", "unresponsive", "failing", "overdue", "unavailable", "degraded", "starting"];
+/// Statuses in the order of the attention that they need.
+const URGENCY: [&str; 10] = [
+    "down",
+    "dead",
+    "failed",
+    "unhealthy",
+    "unresponsive",
+    "failing",
+    "overdue",
+    "unavailable",
+    "degraded",
+    "starting",
+];
+
+/// Maximum number of replicas that a service's row names.
+const REPLICAS_MAX: usize = 8;
 
 fn urgency(status: &str) -> usize {
-    URGENCY.iter().position(|word| *word == status).unwrap_or(URGENCY.len())
+    let rest = URGENCY.len() + usize::from(matches!(status, "stopped" | "unregistered"));
+    URGENCY.iter().position(|word| *word == status).unwrap_or(rest)
 }
 
 pub fn services(site: &Site, params: &Params) -> Answer<Value> {
-    let row = |(name, endpoints): (String, Vec<ServiceEndpoint>)| {
-        let status = services::status(&endpoints);
+    Ok(params.page_of_json(service_rows(site)?, "key"))
+}
+
+pub fn service_rows(site: &Site) -> Answer<Vec<Value>> {
+    let directory = Directory::read(&site.node)?;
+    let row = |(name, service): (&String, &ServiceState)| {
+        let mut replicas = replica_rows(&directory, name, service);
+        let total = replicas.len();
+        replicas.sort_by_cached_key(|row| (row["urgency"].as_u64(), row["name"].to_string()));
+        replicas.truncate(REPLICAS_MAX);
         json!({
             "key": name,
-            "status": status,
-            "urgency": urgency(status),
-            "healthy": endpoints.iter().filter(|each| is_healthy(each)).count(),
-            "count": endpoints.len(),
-            "reason": endpoints.iter().find(|each| is_unhealthy(each)).map(|each| &each.reason),
+            "status": service.status(),
+            "urgency": urgency(service.status()),
+            "healthy": service.healthy(),
+            "count": service.expected(),
+            "reason": service.problem(),
+            "replicas": { "total": total, "rows": replicas },
         })
     };
-    Ok(params.page_of_json(site.node.services()?.into_iter().map(row).collect(), "key"))
+    Ok(site.snapshot().running.services.iter().map(row).collect())
+}
+
+/// The endpoints of a service, and the replicas that it has lost.
+fn replica_rows(directory: &Directory, name: &str, service: &ServiceState) -> Vec<Value> {
+    let present = service.endpoints.iter().map(|endpoint| {
+        let mut row = services::endpoint_json(directory, endpoint);
+        row["name"] = directory.display_name(&endpoint.member).into();
+        row
+    });
+    let mut rows = Vec::from_iter(present.chain(service.lost.iter().map(services::lost_json)));
+    for row in &mut rows {
+        row["key"] = name.into();
+        row["urgency"] = urgency(row["state"].as_str().unwrap_or_default()).into();
+        row["known"] = directory.has(row["member"].as_str().unwrap_or_default()).into();
+    }
+    rows
 }
 
 pub fn endpoints(site: &Site, params: &Params) -> Answer<Value> {
-    let (directory, mut rows) = (Directory::read(&site.node)?, Vec::new());
-    for (name, endpoints) in site.node.services()? {
-        for endpoint in endpoints.iter().filter(|each| params.selects_member(&each.member)) {
-            let mut row = services::endpoint_json(&directory, endpoint);
-            row["key"] = json!(name);
-            row["name"] = directory.display_name(&endpoint.member).into();
-            row["urgency"] = urgency(endpoint.state.word()).into();
-            rows.push(row);
-        }
-    }
+    let (directory, snapshot) = (Directory::read(&site.node)?, site.snapshot());
+    let services = snapshot.running.services.iter();
+    let mut rows = Vec::from_iter(services.flat_map(|(key, it)| replica_rows(&directory, key, it)));
+    rows.retain(|row| params.selects_member(row["member"].as_str().unwrap_or_default()));
     Ok(params.page_of_json(rows, "key"))
 }
 
 pub fn schedules(site: &Site, params: &Params) -> Answer<Value> {
-    let (directory, mut all) = (Directory::read(&site.node)?, site.node.schedules()?);
-    if let Some(member) = &params.member {
-        all.retain(|schedule| schedule.members.contains(member));
+    let mut rows = schedule_rows(site)?;
+    if let Some(id) = &params.member {
+        let is_member = |member: &Value| member["id"] == **id;
+        rows.retain(|row| row["members"].as_array().is_some_and(|all| all.iter().any(is_member)));
     }
+    Ok(params.page_of_json(rows, "key"))
+}
+
+pub fn schedule_rows(site: &Site) -> Answer<Vec<Value>> {
+    let (directory, snapshot) = (Directory::read(&site.node)?, site.snapshot());
     // The browser's clock may be wrong.
     let relative = |at: Option<SystemTime>| json!(at.map(schedules::relative));
     let row = |schedule: &ScheduleStatus| {
+        let status = snapshot.running.schedule_status(schedule);
+        let election = snapshot.elections.iter().find(|each| each.name == schedule.name);
+        let leader = election.and_then(|it| it.leader.as_ref()).map(|(member, _)| member.id());
         let mut row = schedules::json(&directory, schedule);
         row["key"] = json!(schedule.name);
-        row["urgency"] = urgency(schedules::status(schedule)).into();
+        (row["status"], row["urgency"]) = (status.into(), urgency(status).into());
+        row["leader"] =
+            json!(leader.map(|id| json!({ "member": id, "name": directory.display_name(id) })));
         row["relative"] = json!({
             "running_since": relative(schedule.running_since),
             "next_run": relative(schedules::next_run(schedule)),
@@ -68,5 +112,5 @@ pub fn schedules(site: &Site, params: &Params) -> Answer<Value> {
         });
         row
     };
-    Ok(params.page_of_json(all.iter().map(row).collect(), "key"))
+    Ok(snapshot.schedules.iter().map(row).collect())
 }

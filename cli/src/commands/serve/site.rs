@@ -1,10 +1,9 @@
 //! The state that all requests read, and the threads that keep it current.
 
-use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-use cluster_gossip::{Accusation, Changes, Event, Filter, Node};
+use cluster_gossip::{Changes, Event, Filter, Node};
 
 use super::changes::SharedChanges;
 use super::history::History;
@@ -12,8 +11,7 @@ use super::spread::Spread;
 use crate::failure::Outcome;
 use crate::health::activity::Activity;
 use crate::health::candidates::or_empty;
-use crate::health::services::Service;
-use crate::health::{Finding, Monitor};
+use crate::health::{Finding, Monitor, Snapshot};
 use crate::options::Access;
 use crate::output::age;
 use crate::session::access::observer_and_spare;
@@ -25,9 +23,7 @@ pub struct Site {
     activity: Mutex<Activity>,
     spread: Mutex<Spread>,
     history: Mutex<History>,
-    findings: Mutex<Vec<Finding>>,
-    services: Mutex<BTreeMap<String, Service>>,
-    lost_members: Mutex<Vec<Accusation>>,
+    snapshot: Mutex<Arc<Snapshot>>,
     shared_changes: Mutex<SharedChanges>,
 }
 
@@ -41,9 +37,7 @@ impl Site {
             activity: Mutex::new(Activity::new(Instant::now())),
             spread: Mutex::new(Spread::new(Instant::now())),
             history: Mutex::default(),
-            findings: Mutex::default(),
-            services: Mutex::default(),
-            lost_members: Mutex::default(),
+            snapshot: Mutex::default(),
             shared_changes: Mutex::default(),
         });
         site.follow_shared()?;
@@ -72,18 +66,9 @@ impl Site {
         lock(&self.history)
     }
 
-    /// The current findings, most severe first.
-    pub fn findings(&self) -> Vec<Finding> {
-        lock(&self.findings).clone()
-    }
-
-    pub fn services(&self) -> BTreeMap<String, Service> {
-        lock(&self.services).clone()
-    }
-
-    /// The dead members that are still reported, although the member list has dropped them.
-    pub fn lost_members(&self) -> Vec<Accusation> {
-        lock(&self.lost_members).clone()
+    /// The result of the last diagnosis.
+    pub fn snapshot(&self) -> Arc<Snapshot> {
+        lock(&self.snapshot).clone()
     }
 
     pub fn shared_changes(&self) -> MutexGuard<'_, SharedChanges> {
@@ -116,18 +101,17 @@ impl Site {
     }
 
     fn diagnose(&self, monitor: &mut Monitor) {
-        let findings = monitor.poll().unwrap_or_else(|failure| {
+        let snapshot = monitor.poll().unwrap_or_else(|failure| {
             let text = failure.text().unwrap_or_default().to_owned();
             let remedy = "Restart `cluster-gossip serve`.";
-            vec![Finding::new("disconnected", "The dashboard's node failed", "", text, remedy)]
+            let title = "The dashboard's node failed";
+            let findings = vec![Finding::new("disconnected", title, "", text, remedy)];
+            Snapshot { findings, ..Snapshot::default() }
         });
-        self.history().track_findings(&findings);
-        self.history().track_leaders(monitor.elections());
+        self.history().track(&snapshot);
         // A failed node is already among the findings.
         let _ = self.shared_changes().name_writers(&self.node);
-        lock(&self.services).clone_from(monitor.services());
-        *lock(&self.lost_members) = monitor.lost_members();
-        *lock(&self.findings) = findings;
+        *lock(&self.snapshot) = Arc::new(snapshot);
     }
 }
 

@@ -7,13 +7,14 @@ use cluster_gossip::{Entry, Event, EventKinds, Filter, Query, Value as Stored};
 use serde_json::{Value, json};
 
 use super::changes::Change;
+use super::internal;
 use super::paging::{Params, Rank};
 use super::response::Answer;
 use super::site::Site;
 use crate::output::directory::Directory;
 use crate::output::events::timestamp;
 use crate::output::text::clip;
-use crate::output::{age, protobuf, show, type_word};
+use crate::output::{age, author, protobuf, show, type_word};
 
 /// Maximum number of characters of a value in a table, in a search, and on its own page.
 const PREVIEW_MAX: usize = 160;
@@ -24,14 +25,17 @@ pub fn entries(site: &Site, params: &Params) -> Answer<Value> {
     let query = params.key.as_deref().map_or(Query::prefix(""), Query::key);
     // The page of a dead member shows what it published last.
     let query = params.member.as_ref().map_or(query, |id| query.member(id).departed());
-    page(site, params, site.node.get(query)?, params.key.is_some() && params.member.is_some())
+    let mut entries = site.node.get(query)?;
+    entries.retain(|entry| params.key.is_some() || !internal::is_endpoint(entry));
+    page(site, params, entries, params.key.is_some() && params.member.is_some())
 }
 
 pub fn shared(site: &Site, params: &Params) -> Answer<Value> {
-    let values = match &params.key {
+    let mut values = match &params.key {
         Some(key) => Vec::from_iter(site.node.get_shared(key)?),
         None => site.node.get_shared_prefix("")?,
     };
+    values.retain(|value| params.key.is_some() || !internal::is_record(value));
     page(site, params, values, params.key.is_some())
 }
 
@@ -52,6 +56,7 @@ pub fn changes(site: &Site, params: &Params) -> Answer<Value> {
             "member": writer,
             "name": writer.map(|id| changes.writer_name(id).unwrap_or(directory.display_name(id))),
             "known": writer.is_some_and(|id| directory.has(id)),
+            "command": writer.and_then(author::split).is_some(),
         })
     };
     let rows = changes.list(params.key.as_deref()).into_iter().map(row).collect();
@@ -136,6 +141,7 @@ fn row(directory: &Directory, entry: &Entry, length_max: usize) -> Value {
         "member": entry.member(),
         "name": directory.display_name(entry.member()),
         "known": directory.has(entry.member()),
+        "command": author::split(entry.member()).is_some(),
         "type": value.as_ref().map(type_word),
         "type_url": matches!(value, Some(Stored::Message { .. })).then(|| entry.type_url()),
         "text": text,

@@ -15,14 +15,12 @@ use super::connection::Connection;
 use super::paging::{Params, Rank};
 use super::response::{Answer, Json, Refusal};
 use super::site::Site;
-use super::{services as registered, values};
+use super::{internal, overview, services as registered, values};
 use crate::commands::members::{Listed, list};
-use crate::health::{Finding, services};
+use crate::health::{Finding, groups};
 use crate::output::directory::Directory;
 use crate::output::elections::{options_text, rules_text};
-
-/// Number of events on the overview.
-const RECENT_EVENTS: usize = 6;
+use crate::session::guest::TRANSIENT_TAG;
 
 /// Member statuses in the order of the attention that they need.
 const URGENCY: [&str; 7] = ["dead", "suspect", "banned", "joining", "alive", "unknown", "replaced"];
@@ -37,7 +35,7 @@ async fn view(
     Query(params): Query<Params>,
 ) -> Answer<Json> {
     let read = move || match name.as_str() {
-        "overview" => overview(&site),
+        "overview" => overview::overview(&site, &members(&site)?),
         "members" => Ok(params.page_of_json(members(&site)?, "member")),
         "services" => registered::services(&site, &params),
         "endpoints" => registered::endpoints(&site, &params),
@@ -59,45 +57,19 @@ async fn view(
     result.map_err(|e| Refusal(StatusCode::INTERNAL_SERVER_ERROR, e.to_string()))?.map(Json)
 }
 
-fn overview(site: &Site) -> Answer<Value> {
-    let brief = |row: &Value| -> Value {
-        ["member", "name", "status", "zone", "service"]
-            .map(|key| (key, row[key].clone()))
-            .into_iter()
-            .collect()
-    };
-    let members: Vec<Value> = members(site)?.iter().map(brief).collect();
-    let entries = site.node.get(cluster_gossip::Query::prefix(""))?.len();
-    let entries = (site.node.state() == NodeState::Joined).then_some(entries);
-    // These are unknown while the observer is not synced.
-    let shared = site.node.get_shared_prefix("").ok().map(|values| values.len());
-    let elections = site.node.elections().ok();
-    let leaders = elections.iter().flatten().filter(|each| each.leader.is_some()).count();
-    let events: Vec<Value> = site.history().rows().take(RECENT_EVENTS).collect();
-    Ok(json!({
-        "members": members,
-        "services": site.services(),
-        "entries": entries,
-        "shared": shared,
-        "elections": elections.map(|all| all.len()),
-        "leaders": leaders,
-        "events": events,
-        "spread": site.spread().json(Instant::now()),
-    }))
-}
-
 fn members(site: &Site) -> Answer<Vec<Value>> {
     let directory = Directory::read(&site.node)?;
-    let mut lost = site.lost_members();
+    let snapshot = site.snapshot();
+    let mut lost = snapshot.lost_members.clone();
     lost.retain(|death| !directory.has(&death.member));
     let directory = directory.with_departed(&lost);
     let mut listed = list(&site.node)?;
     listed.extend(lost.into_iter().map(Listed::from));
+    listed.retain(|member| !member.tags.contains_key(TRANSIENT_TAG));
     let present = site.node.members()?;
     let present: BTreeMap<_, _> = present.iter().map(|member| (member.id(), member)).collect();
-    let findings = site.findings();
     // The most severe finding of a member is inserted last.
-    let findings = findings.iter().rev().filter(|finding| finding.is_about_member());
+    let findings = snapshot.findings.iter().rev().filter(|finding| finding.is_about_member());
     let findings: BTreeMap<_, _> = findings.map(|found| (&found.subject, found)).collect();
     let is_stale = site.node.state() != NodeState::Joined;
     let activity = site.activity();
@@ -121,7 +93,7 @@ fn members(site: &Site) -> Answer<Vec<Value>> {
             "finding": finding.filter(|_| !is_replaced).map(|found| found.title),
             "since": member.since.filter(|_| status != "unknown").map(|age| age.as_secs_f64()),
             "address": member.address,
-            "service": services::name(&member.name, &member.tags),
+            "group": groups::name(&member.name, &member.tags),
             "zone": member.tags.get("zone"),
             "tags": tags.collect::<Vec<_>>(),
             "version": member.version,
@@ -135,6 +107,9 @@ fn members(site: &Site) -> Answer<Vec<Value>> {
 fn elections(site: &Site, params: &Params) -> Answer<Value> {
     let directory = Directory::read(&site.node)?;
     let mut elections = site.node.elections()?;
+    if params.key.is_none() {
+        elections = internal::without_schedules(site, elections);
+    }
     elections.retain(|each| each.candidates.iter().any(|(m, _)| params.selects_member(m.id())));
     let row = |election: &Election| {
         let leader = election.leader.as_ref();
@@ -153,7 +128,7 @@ fn elections(site: &Site, params: &Params) -> Answer<Value> {
             && params.member.is_none()
             && elections.iter().all(|election| election.name != found.subject)
     };
-    let abandoned = site.findings().into_iter().filter(is_abandoned).map(|found| {
+    let abandoned = site.snapshot().findings.clone().into_iter().filter(is_abandoned).map(|found| {
         json!({ "key": found.subject, "status": "no candidates", "count": 0, "options": "" })
     });
     Ok(params.page_of_json(elections.iter().map(row).chain(abandoned).collect(), "key"))

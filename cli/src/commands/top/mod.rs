@@ -1,5 +1,6 @@
 //! `top`: a live view of the cluster in the terminal.
 
+mod applications;
 mod panes;
 mod screen;
 mod table;

@@ -6,6 +6,8 @@ use std::ops::Range;
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub enum Pane {
     Findings,
+    Services,
+    Schedules,
     #[default]
     Members,
     Elections,
@@ -14,8 +16,16 @@ pub enum Pane {
     Events,
 }
 
-pub const PANES: [Pane; 6] =
-    [Pane::Findings, Pane::Members, Pane::Elections, Pane::Shared, Pane::Entries, Pane::Events];
+pub const PANES: [Pane; 8] = [
+    Pane::Findings,
+    Pane::Services,
+    Pane::Schedules,
+    Pane::Members,
+    Pane::Elections,
+    Pane::Shared,
+    Pane::Entries,
+    Pane::Events,
+];
 
 type PerPane = [usize; PANES.len()];
 
@@ -95,8 +105,8 @@ mod tests {
     #[test]
     fn short_tables_leave_their_share_to_long_ones() {
         let mut panes = Panes::default();
-        panes.arrange([0, 6, 1, 3, 100, 0], 22);
-        assert_eq!(panes.heights, [0, 6, 1, 3, 8, 0]);
+        panes.arrange([0, 0, 0, 6, 1, 3, 100, 0], 22);
+        assert_eq!(panes.heights, [0, 0, 0, 6, 1, 3, 8, 0]);
     }
 
     #[test]
@@ -104,7 +114,7 @@ mod tests {
         for lines in 2..40 {
             let mut panes = Panes::default();
             for _ in PANES {
-                panes.arrange([1000; 6], lines);
+                panes.arrange([1000; PANES.len()], lines);
                 panes.scroll(isize::MAX);
                 assert!(panes.visible(panes.focus).contains(&999), "{lines} lines");
                 let used = panes.heights.map(|rows| rows + usize::from(rows > 0));

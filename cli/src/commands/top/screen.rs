@@ -9,8 +9,9 @@ use super::panes::Panes;
 use crate::commands::members::{Listed, list};
 use crate::failure::Outcome;
 use crate::health::activity::Activity;
-use crate::health::{Finding, Monitor};
+use crate::health::{Monitor, Snapshot};
 use crate::output::directory::Directory;
+use crate::session::guest::TRANSIENT_TAG;
 
 /// Interval at which the screen is drawn anew, unless a key is pressed.
 pub const INTERVAL: Duration = Duration::from_secs(1);
@@ -30,7 +31,7 @@ pub struct Screen {
     pub activity: Activity,
     pub traffic: Traffic,
     monitor: Monitor,
-    pub findings: Vec<Finding>,
+    pub health: Snapshot,
     pub panes: Panes,
     /// Only rows whose key or member contains this text are shown.
     pub filter: String,
@@ -55,7 +56,7 @@ impl Screen {
             activity: Activity::new(now),
             traffic: Traffic::new(&node.metrics()?, now),
             monitor,
-            findings: Vec::new(),
+            health: Snapshot::default(),
             panes: Panes::default(),
             filter: String::new(),
             is_typing: false,
@@ -70,10 +71,11 @@ impl Screen {
         self.now = Instant::now();
         self.state = node.state();
         self.members = list(node)?;
+        self.members.retain(|member| !member.tags.contains_key(TRANSIENT_TAG));
         self.directory = Directory::read(node)?;
         self.bans = node.bans()?.chunk_by(|a, b| a.member == b.member).count();
         self.entries = self.activity.busiest(node.get(Query::prefix(""))?, usize::MAX, self.now);
-        self.findings = self.monitor.poll()?;
+        self.health = self.monitor.poll()?;
         // These fail while the observer is not synced. What was known last then stays.
         if let (Ok(elections), Ok(shared)) = (node.elections(), node.get_shared_prefix("")) {
             (self.elections, self.shared) = (elections, shared);

@@ -10,6 +10,7 @@ use ratatui::style::{Color, Style, Stylize};
 use ratatui::text::{Line, Span};
 use ratatui::widgets::Table;
 
+use super::applications::{self, Row, SCHEDULE_COLUMNS, SERVICE_COLUMNS};
 use super::panes::{PANES, Pane, Panes};
 use super::screen::Screen;
 use super::table::fitted;
@@ -48,6 +49,8 @@ struct Rows<'a> {
     screen: &'a Screen,
     rates: HashMap<&'a str, f64>,
     findings: Vec<Span<'static>>,
+    services: Vec<Row>,
+    schedules: Vec<Row>,
     members: Vec<&'a Listed>,
     elections: Vec<&'a Election>,
     shared: Vec<&'a Entry>,
@@ -68,6 +71,8 @@ impl<'a> Rows<'a> {
             screen,
             rates: screen.activity.member_rates(screen.now),
             findings: finding_lines(screen, width),
+            services: applications::services(screen),
+            schedules: applications::schedules(screen),
             members: screen.members.iter().filter(|member| has_member(&member.id)).collect(),
             elections: screen.elections.iter().filter(|each| each.name.contains(filter)).collect(),
             shared: screen.shared.iter().filter(|entry| entry.key().contains(filter)).collect(),
@@ -89,8 +94,16 @@ impl<'a> Rows<'a> {
     }
 
     fn lengths(&self) -> [usize; PANES.len()] {
-        let Rows { findings, members, elections, shared, entries, events, .. } = self;
-        [findings.len(), members.len(), elections.len(), shared.len(), entries.len(), events.len()]
+        PANES.map(|pane| match pane {
+            Pane::Findings => self.findings.len(),
+            Pane::Services => self.services.len(),
+            Pane::Schedules => self.schedules.len(),
+            Pane::Members => self.members.len(),
+            Pane::Elections => self.elections.len(),
+            Pane::Shared => self.shared.len(),
+            Pane::Entries => self.entries.len(),
+            Pane::Events => self.events.len(),
+        })
     }
 
     fn table(&self, panes: &Panes, pane: Pane, width: u16) -> Table<'static> {
@@ -99,7 +112,12 @@ impl<'a> Rows<'a> {
         let part = format!(" {}-{} of {total}", range.start + 1, range.end);
         let part = if range.len() < total { part.as_str() } else { "" };
         let title = |name: &str| format!("{mark}{name}{part}");
+        let plain = |[first, b, c, d]: [&str; 4], rows: &[Row]| {
+            fitted([&title(first), b, c, d], rows.iter().cloned(), &[], width)
+        };
         match pane {
+            Pane::Services => plain(SERVICE_COLUMNS, &self.services[range]),
+            Pane::Schedules => plain(SCHEDULE_COLUMNS, &self.schedules[range]),
             Pane::Findings => {
                 let rows = self.findings[range].iter().map(|line| [line.clone()]);
                 fitted([&title("HEALTH")], rows, &[], width)
@@ -186,7 +204,7 @@ impl<'a> Rows<'a> {
 /// Findings are wrapped instead of truncated, because the remedy comes last.
 fn finding_lines(screen: &Screen, width: u16) -> Vec<Span<'static>> {
     let mut lines = Vec::new();
-    for finding in &screen.findings {
+    for finding in &screen.health.findings {
         let color = match finding.severity {
             Severity::Problem => Color::Red,
             Severity::Warning => Color::Yellow,
@@ -204,7 +222,7 @@ fn summary(screen: &Screen, width: u16) -> Line<'_> {
         let text = "  no member responds: showing the last known state";
         return Line::from(vec![escape(&screen.cluster).bold(), text.red()]);
     }
-    let health = match screen.findings.first().map(|finding| finding.severity) {
+    let health = match screen.health.findings.first().map(|finding| finding.severity) {
         Some(Severity::Problem) => "unhealthy".red(),
         Some(Severity::Warning) => "degraded".yellow(),
         _ => "healthy".green(),

@@ -8,6 +8,7 @@ import {
   NONE,
   badge,
   chips,
+  dateTime,
   duration,
   formatJson,
   link,
@@ -109,6 +110,7 @@ export function service(context, path) {
   const [key, { findings }] = [path.join("/"), context.health];
   return single(context.rows("services", { key }), key, (row) => [
     title(key, badge(row.status)),
+    row.count > 0 && facts({ "Healthy replicas": `${row.healthy} of ${row.count}` }),
     ...findingCards(
       findings.filter((finding) => finding.service === key),
       false,
@@ -205,7 +207,7 @@ export function event(context, [key]) {
     title("Event", badge(row.kind)),
     h("p.card", {}, row.text),
     facts({
-      "Time (UTC)": row.time,
+      Time: dateTime(row.time),
       Age: duration(row.age),
       Subject: (row.member ?? row.election ?? row.service ?? row.schedule) && subjectLinks(row),
       Remedy: row.remedy && withCode(row.remedy),

@@ -18,6 +18,8 @@ const TONES = Object.entries({
   good: ["healthy", "alive", "joined", "elected", "leader", "cleared", "unbanned"],
   warn: ["degraded", "warning", "suspect", "joining", "refused", "rolled back", "unavailable"],
   bad: [
+    "down",
+    "failed",
     "unhealthy",
     "problem",
     "dead",
@@ -29,6 +31,18 @@ const TONES = Object.entries({
     "overdue",
   ],
 });
+
+/** @type {Intl.DateTimeFormatOptions} */
+const TIME_FIELDS = {
+  year: "numeric",
+  month: "2-digit",
+  day: "2-digit",
+  hour: "2-digit",
+  minute: "2-digit",
+  second: "2-digit",
+  hourCycle: "h23",
+  timeZoneName: "shortOffset",
+};
 
 const JSON_TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"?|\[\s*\]|\{\s*\}|[[\]{},:]|[^\s"[\]{},:]+/g;
 /** Deeper levels are not indented further, so the output stays proportional to the input. */
@@ -42,6 +56,31 @@ export function duration(seconds) {
   const [[size, unit], smaller] = UNITS.slice(at);
   const rest = smaller ? Math.floor((seconds % size) / smaller[0]) : 0;
   return `${Math.floor(seconds / size)} ${unit}${rest ? ` ${rest} ${smaller[1]}` : ""}`;
+}
+
+/** Creating a formatter is slow. @type {Map<string | undefined, Intl.DateTimeFormat>} */
+const timeFormats = new Map();
+
+/**
+ * A time with its date and UTC offset, such as "2030-01-31 03:00:00 UTC+1".
+ * @param {string} time
+ * @param {string} [timeZone] by default the browser's
+ * @returns {string}
+ */
+export function dateTime(time, timeZone) {
+  try {
+    const format =
+      timeFormats.get(timeZone) ??
+      new Intl.DateTimeFormat("en-US", { ...TIME_FIELDS, timeZone });
+    timeFormats.set(timeZone, format);
+    const parts = format.formatToParts(new Date(time)).map(({ type, value }) => [type, value]);
+    const { year, month, day, hour, minute, second, timeZoneName } = Object.fromEntries(parts);
+    const offset = timeZoneName.replace("GMT", "UTC").replace(/\+0$/, "");
+    return `${year}-${month}-${day} ${hour}:${minute}:${second} ${offset}`;
+  } catch {
+    // The browser may not know a zone that the members know.
+    return time;
+  }
 }
 
 /** @param {number} value */
@@ -71,7 +110,8 @@ export const chips = (texts) =>
 export const link = (path, text) => h("a", { href: href(path) }, text);
 
 /** @param {MemberRef} row */
-export function memberLink({ member, name, known }) {
+export function memberLink({ member, name, known, command }) {
+  if (command) return name;
   return known === false
     ? h("span.muted", {}, `${name} (departed)`)
     : link(["members", member], name);
@@ -86,7 +126,7 @@ export const icon = (path) =>
  * @param {{ type: string | null, text: string }} value
  */
 export function preview({ type, text }) {
-  if (type === "json") return h("code", {}, text.replace(/\s*\n\s*/g, " "));
+  if (type === "json") return h("code", {}, text.replace(/\s*[\n\r\t]\s*/g, " "));
   return h("code", {}, type === "text" ? `"${text}"` : text);
 }
 

@@ -1,19 +1,22 @@
 // The columns of each table.
 
 /** @import { Column, Table } from "./table.mjs" */
-/** @import { Election, Entry, Schedule, ScheduleTime } from "./types" */
+/** @import { Election, Entry, Schedule, ScheduleTime, Service } from "./types" */
 import { h } from "./dom.mjs";
 import {
   NONE,
   badge,
   chips,
+  dateTime,
   duration,
   link,
   memberLink,
   number,
   preview,
   rate,
+  tone,
 } from "./format.mjs";
+import { href } from "./route.mjs";
 
 /** @type {Column<Entry>[]} */
 const VALUE = [
@@ -52,6 +55,19 @@ export const members = {
   ],
 };
 
+/** The members that run a service, colored by the state of their endpoint. @param {Service} row */
+function replicas({ replicas: { total, rows } }) {
+  const cells = rows.map(({ member, name, known, state }) =>
+    h(
+      `${known ? "a" : "span"}.replica.${tone(state)}`,
+      { key: `${member} ${state}`, href: known && href(["members", member]) },
+      state === "healthy" ? name : `${name} (${state})`,
+    ),
+  );
+  const more = total > rows.length && h("span.muted", {}, `${number(total - rows.length)} more`);
+  return total ? h("span.chips", {}, cells, more) : NONE;
+}
+
 /** @type {Table<"services">} */
 export const services = {
   view: "services",
@@ -62,7 +78,12 @@ export const services = {
   columns: [
     ["Service", "key", (row) => link(["services", row.key], row.key), "name"],
     ["Status", "urgency", (row) => badge(row.status)],
-    ["Healthy members", "healthy", (row) => `${number(row.healthy)} of ${number(row.count)}`],
+    [
+      "Healthy",
+      "healthy",
+      (row) => (row.count ? `${number(row.healthy)} of ${number(row.count)}` : NONE),
+    ],
+    ["Runs on", "", replicas, "wide"],
     ["Problem", "reason", (row) => row.reason ?? NONE, "wide"],
   ],
 };
@@ -77,10 +98,10 @@ export const endpoints = {
   columns: [
     ["Service", "key", (row) => link(["services", row.key], row.key), "name"],
     ["Member", "name", memberLink, "name"],
-    ["Endpoint", "endpoint", (row) => h("code", {}, row.endpoint), "name"],
+    ["Endpoint", "endpoint", (row) => (row.endpoint ? h("code", {}, row.endpoint) : NONE), "name"],
     ["State", "urgency", (row) => badge(row.state)],
     ["Since", "since", (row) => duration(row.since), "time"],
-    ["Withdrawn because", "reason", (row) => row.reason ?? NONE, "wide"],
+    ["Reason", "reason", (row) => row.reason ?? NONE, "wide"],
   ],
 };
 
@@ -88,7 +109,14 @@ export const endpoints = {
 export function scheduleTime(schedule, field) {
   const time = schedule[field];
   if (!time) return NONE;
-  return [schedule.relative[field], " ", h("small", {}, new Date(time).toLocaleString())];
+  return [schedule.relative[field], " ", h("small", {}, dateTime(time, schedule.timezone))];
+}
+
+/** @param {Schedule} schedule */
+export function scheduleMembers({ leader, members }) {
+  const others = members.length - Number(Boolean(leader));
+  if (!members.length) return NONE;
+  return [leader && memberLink(leader), others > 0 && h("small", {}, `${others} on standby`)];
 }
 
 /** @type {Table<"schedules">} */
@@ -109,10 +137,15 @@ export const schedules = {
       "name",
     ],
     ["Status", "urgency", (row) => badge(row.status)],
+    ["Runs on", "", scheduleMembers, "wide"],
     ["Next run", "next_run", (row) => scheduleTime(row, "next_run")],
     ["Last success", "last_success", (row) => scheduleTime(row, "last_success")],
-    ["Last failure", "last_failure", (row) => scheduleTime(row, "last_failure")],
-    ["Error", "error", (row) => row.error ?? NONE, "wide"],
+    [
+      "Last failure",
+      "last_failure",
+      (row) => (row.last_failure ? [row.relative.last_failure, h("small", {}, row.error)] : NONE),
+      "wide",
+    ],
   ],
 };
 
@@ -143,7 +176,7 @@ export const changes = {
     [
       "Time",
       "id",
-      (row) => [new Date(row.time).toLocaleString(), h("small", {}, `${duration(row.age)} ago`)],
+      (row) => [dateTime(row.time), h("small", {}, `${duration(row.age)} ago`)],
     ],
     ["Change", "action", (row) => badge(row.action)],
     ["Value", "text", preview, "wide"],
@@ -151,7 +184,7 @@ export const changes = {
     [
       "Writer",
       "name",
-      ({ member, name, known }) => (member && name ? memberLink({ member, name, known }) : NONE),
+      ({ member, name, ...rest }) => (member && name ? memberLink({ ...rest, member, name }) : NONE),
       "name",
     ],
   ],
@@ -270,7 +303,7 @@ export const events = {
   sort: "-id",
   key: (row) => row.id,
   columns: [
-    ["Time", "id", (row) => link(["events", row.id], new Date(row.time).toLocaleTimeString())],
+    ["Time", "id", (row) => link(["events", row.id], dateTime(row.time))],
     ["Age", "age", (row) => duration(row.age), "time"],
     ["Kind", "kind", (row) => badge(row.kind)],
     ["Event", "text", (row) => row.text, "wide"],

@@ -45,7 +45,7 @@ function accessToken() {
   return given ?? "";
 }
 
-/** @typedef {Result<any> & { url: string, isLoading?: boolean, isDenied?: boolean }} Feed */
+/** @typedef {Result<any> & { url: string, isLoading?: boolean, status?: number }} Feed */
 /** @type {Feed} */
 const healthFeed = { url: "api/health" };
 /** The views that the current page shows. @type {Map<string, Feed>} */
@@ -59,16 +59,17 @@ async function load(feed) {
   if (feed.isLoading) return;
   const { url } = feed;
   feed.isLoading = true;
+  let status;
   try {
     const headers = { "X-Dashboard-Token": accessToken() };
     const response = await fetch(url, { headers, signal: AbortSignal.timeout(TIMEOUT_MS) });
-    feed.isDenied = response.status === 401;
+    status = response.status;
     if (!response.ok) throw new Error((await response.text()).trim() || `HTTP ${response.status}`);
     [feed.data, feed.error] = [await response.json(), undefined];
   } catch (error) {
     feed.error = /** @type {Error} */ (error).message;
   }
-  feed.isLoading = false;
+  [feed.isLoading, feed.status] = [false, status];
   if (feed.url !== url) load(feed);
   draw();
 }
@@ -82,30 +83,47 @@ function subscribe(view, params = {}) {
   return feed;
 }
 
+/** Why the page cannot read the cluster's health. @param {Feed} feed */
+function failure({ status, error }) {
+  // A proxy sends these if it cannot reach the server.
+  if (!status || [502, 503, 504].includes(status)) {
+    return {
+      title: "Dashboard server not responding",
+      text: `The browser cannot reach ${location.host}: ${error}. The cluster itself may be fine.`,
+      remedy: "Restart `cluster-gossip serve`, or your tunnel to it. This page keeps retrying.",
+    };
+  }
+  return {
+    title: status === 401 ? "Access token rejected" : "Dashboard server refuses the request",
+    text: `${location.host} answers with status ${status}: ${error}`,
+    remedy: "Correct the cause that the answer names. This page keeps retrying.",
+  };
+}
+
 /** @returns {Health | undefined} */
 function currentHealth() {
   const { data, error } = healthFeed;
   if (!error) return data;
-  const finding = {
-    title: "Dashboard server not responding",
-    text: `The browser cannot reach ${location.host}: ${error}. The cluster itself may be fine.`,
-    remedy: "Restart `cluster-gossip serve`, or your tunnel to it. This page keeps retrying.",
-  };
   return {
     cluster: data?.cluster ?? "",
     status: "unknown",
-    findings: [{ severity: "problem", ...finding }],
+    findings: [{ severity: "problem", ...failure(healthFeed) }],
   };
 }
 
 function signIn() {
-  const advice = "Open the URL that cluster-gossip serve printed when it started.";
-  return [h("h1", {}, "Sign in"), h("p.card", {}, `${advice} Each start has a new token.`)];
+  // Only a token from a file also protects the health route.
+  const advice =
+    healthFeed.status === 401
+      ? "Reload the page, and enter the token from the server's token file as the password."
+      : "Open the URL that cluster-gossip serve printed when it started. Each start has a new token.";
+  const cause = "The dashboard server has rejected this browser's access token.";
+  return [h("h1", {}, "Sign in"), h("p.card", {}, `${cause} ${advice}`)];
 }
 
 /** @param {Context} context @param {string[]} path */
 function content(context, [view, ...rest]) {
-  if ([...feeds.values()].some((feed) => feed.isDenied)) return signIn();
+  if ([healthFeed, ...feeds.values()].some((feed) => feed.status === 401)) return signIn();
   if (!view) return overview(context);
   const [list, detail] = SECTIONS.find(([list]) => list.view === view) ?? [];
   if (!list || !detail) return [h("h1", {}, "Page not found"), link([], "Go to the overview")];

@@ -1,32 +1,36 @@
-// The first screen: is the cluster healthy, and if not, why?
+// The first screen: what is wrong, what runs where, and when each job runs next.
 
-/** @import { Context, Finding, MemberBrief, Overview, Service } from "./types" */
+/** @import { Context, Finding, Group, MemberBrief, Overview } from "./types" */
 import { h } from "./dom.mjs";
 import { badge, duration, link, number, tone } from "./format.mjs";
 import { findingCards, headline } from "./health.mjs";
+import * as lists from "./lists.mjs";
 import { href } from "./route.mjs";
+import { summaryTable } from "./table.mjs";
 
 /** A larger cluster is drawn as squares without names. */
 const NAMED_MEMBERS_MAX = 24;
-const HEADLINE_SERVICES_MAX = 6;
+const SHORTAGES_MAX = 6;
 
 /** @param {Context} context */
 export function overview(context) {
   const { data } = context.overview();
   return [
-    headline(context.health, data && shortServices(data)),
+    headline(context.health, data && shortages(data)),
     ...findingCards(context.health.findings),
-    data && serviceMap(data, context.health.findings),
+    data && summaryTable(lists.services, data.services),
+    data && summaryTable(lists.schedules, data.schedules),
+    data && memberMap(data, context.health.findings),
     data && tiles(data),
     data && h("div.columns", {}, recentEvents(data), propagation(data)),
   ];
 }
 
 /** @param {Overview} data */
-function tiles({ members, services, entries, shared, elections, leaders }) {
+function tiles({ members, groups, entries, shared, elections, leaders }) {
   const statuses = [
     ...members.map(({ status }) => status),
-    ...Object.values(services).flatMap(({ missing }) => missing.map(() => "missing")),
+    ...Object.values(groups).flatMap(({ missing }) => missing.map(() => "missing")),
   ];
   const count = (/** @type {string} */ wanted) =>
     statuses.filter((status) => status === wanted).length;
@@ -61,30 +65,40 @@ function tiles({ members, services, entries, shared, elections, leaders }) {
   );
 }
 
-/** @param {Service} [service] */
-const isShort = (service) => service !== undefined && service.alive < service.expected;
+/** @param {Group} [group] */
+const isShort = (group) => group !== undefined && group.alive < group.expected;
 
-/** Stale data has no counts. @param {string} name @param {Service} [service] */
-const serviceTitle = (name, service) =>
-  service ? `${name}: ${number(service.alive)} of ${number(service.expected)}` : name;
+/** Stale data has no counts. @param {string} name @param {Group} [group] */
+const groupTitle = (name, group) =>
+  group ? `${name}: ${number(group.alive)} of ${number(group.expected)} alive` : name;
 
-/** Stays in sight if findings fill the screen. @param {Overview} data */
-function shortServices({ services }) {
-  const short = Object.entries(services).filter(([, service]) => isShort(service));
-  const badges = short
-    .slice(0, HEADLINE_SERVICES_MAX)
-    .map(([name, service]) => h("span.badge.bad", { key: name }, serviceTitle(name, service)));
+/**
+ * Stays in sight if findings fill the screen. Member groups stand in for services only if none is
+ * registered, because both may have the same name.
+ * @param {Overview} data
+ */
+function shortages({ services, groups }) {
+  const texts = services.total
+    ? services.rows
+        .filter(({ status }) => ["down", "unhealthy", "degraded"].includes(status))
+        .map(({ key, status, healthy, count }) =>
+          status === "down" ? `${key}: down` : `${key}: ${number(healthy)} of ${number(count)}`,
+        )
+    : Object.entries(groups)
+        .filter(([, group]) => isShort(group))
+        .map(([name, group]) => groupTitle(name, group));
+  const badges = texts.slice(0, SHORTAGES_MAX).map((text) => h("span.badge.bad", {}, text));
   return h("div.chips", {}, badges);
 }
 
 /**
- * Groups the members by service, starting with the services that lack members.
+ * Groups the members by tag or name, starting with the groups that lack members.
  * @param {Overview} data
  * @param {Finding[]} findings
  */
-function serviceMap(data, findings) {
+function memberMap(data, findings) {
   const running = new Set(findings.flatMap(({ sides }) => sides?.flat() ?? []));
-  const services = new Map(Object.entries(data.services));
+  const groups = new Map(Object.entries(data.groups));
   const members = data.members.filter(({ status }) => !["left", "replaced"].includes(status));
   // This order makes a zone outage obvious.
   members.sort((a, b) => (a.zone ?? "").localeCompare(b.zone ?? ""));
@@ -110,24 +124,24 @@ function serviceMap(data, findings) {
     members.length > NAMED_MEMBERS_MAX
       ? h("span.square.bad", { key: address, title: `${address}: missing` })
       : h("span.node.bad", { key: address }, `${address} (missing)`);
-  const names = [...new Set([...services.keys(), ...members.map(({ service }) => service)])].sort();
-  names.sort((a, b) => Number(isShort(services.get(b))) - Number(isShort(services.get(a))));
+  const names = [...new Set([...groups.keys(), ...members.map(({ group }) => group)])].sort();
+  names.sort((a, b) => Number(isShort(groups.get(b))) - Number(isShort(groups.get(a))));
   const group = (/** @type {string} */ name) =>
     h(
-      isShort(services.get(name)) ? "div.service.short" : "div.service",
+      isShort(groups.get(name)) ? "div.group.short" : "div.group",
       { key: name },
-      h("h3", {}, serviceTitle(name, services.get(name))),
+      h("h3", {}, groupTitle(name, groups.get(name))),
       h(
         "div.map",
         {},
-        members.filter(({ service }) => service === name).map(cell),
-        services.get(name)?.missing.map(absent),
+        members.filter((member) => member.group === name).map(cell),
+        groups.get(name)?.missing.map(absent),
       ),
     );
   return h(
     "section.card",
     {},
-    h("h2", {}, "Members by service"),
+    h("h2", {}, "Members"),
     h("div.groups", {}, names.map(group)),
   );
 }

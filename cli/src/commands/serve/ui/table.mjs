@@ -1,9 +1,9 @@
 // A table with search, sorting and paging. The server does the work, and the URL holds the state.
 
 /** @import { Content } from "./dom.mjs" */
-/** @import { Context, Page, Params, Rows } from "./types" */
+/** @import { Context, Excerpt, Page, Params, Rows } from "./types" */
 import { h } from "./dom.mjs";
-import { number } from "./format.mjs";
+import { NONE, link, number } from "./format.mjs";
 import { hrefWith } from "./route.mjs";
 
 /**
@@ -55,15 +55,6 @@ export function table(context, spec, selection) {
         : heading,
     );
   });
-  const rows = (data?.rows ?? []).map((row) =>
-    h(
-      "tr",
-      { key: spec.key(row) },
-      spec.columns.map(([heading, , cell, style]) =>
-        h("td", { class: style, "data-label": heading }, h("div", {}, cell(row))),
-      ),
-    ),
-  );
   const label = `Search ${spec.title.toLowerCase()}`;
   const placeholder = !data ? "Loading…" : data.total ? `Nothing matches "${q}".` : spec.empty;
   return h(
@@ -84,14 +75,55 @@ export function table(context, spec, selection) {
       data && pager(data, scope),
     ),
     error && h("p.error", {}, `Cannot update: ${error}`),
-    rows.length
-      ? h(
-          "table",
-          { "aria-label": spec.title },
-          h("thead", {}, h("tr", {}, headings)),
-          h("tbody", {}, rows),
-        )
+    data?.rows.length
+      ? grid(spec, headings, data.rows)
       : !error && h("p.empty", {}, placeholder),
+  );
+}
+
+/**
+ * The first rows of a table, for the overview.
+ * @template {keyof Rows} View
+ * @param {Table<View>} spec
+ * @param {Excerpt<Rows[View]>} excerpt
+ */
+export function summaryTable(spec, { total, rows }) {
+  const headings = spec.columns.map(([heading]) => h("th", { scope: "col" }, heading));
+  const all = total > rows.length && link([spec.view], `Show all ${number(total)}`);
+  return (
+    total > 0 &&
+    h(
+      "section.card.listing.summary",
+      { key: spec.view },
+      h("div.toolbar", {}, h("h2", {}, spec.title), h("div.pager", {}, all)),
+      grid(spec, headings, rows),
+    )
+  );
+}
+
+/**
+ * @template {keyof Rows} View
+ * @param {Table<View>} spec
+ * @param {Content} headings
+ * @param {Rows[View][]} rows
+ */
+function grid(spec, headings, rows) {
+  const body = rows.map((row) =>
+    h(
+      "tr",
+      { key: spec.key(row) },
+      spec.columns.map(([heading, , cell, style]) => {
+        const content = cell(row);
+        const classes = [style, content === NONE && "none"].filter(Boolean).join(" ");
+        return h("td", { class: classes || null, "data-label": heading }, h("div", {}, content));
+      }),
+    ),
+  );
+  return h(
+    "table",
+    { "aria-label": spec.title },
+    h("thead", {}, h("tr", {}, headings)),
+    h("tbody", {}, body),
   );
 }
 

@@ -26,12 +26,14 @@ export interface MemberRef {
   name: string;
   /** False for the departed writer of a value, which has no page. */
   known?: boolean;
+  /** True for a CLI command, whose name is its author. */
+  command?: boolean;
 }
 
 export interface MemberBrief extends MemberRef {
   status: string;
   zone: string | null;
-  service: string;
+  group: string;
 }
 
 export interface Member extends MemberBrief {
@@ -65,20 +67,22 @@ export interface Change extends Pick<Election, "key" | "member" | "name"> {
   time: string;
   age: number;
   known: boolean;
+  command: boolean;
 }
 
-export interface Service {
+export interface Group {
   alive: number;
   expected: number;
   missing: string[];
 }
 
-export interface RegisteredService {
+export interface Service {
   key: string;
   status: string;
   healthy: number;
   count: number;
   reason: string | null;
+  replicas: Excerpt<Endpoint>;
 }
 
 export interface Endpoint extends MemberRef {
@@ -97,6 +101,7 @@ export interface Schedule extends Record<ScheduleTime, string | null> {
   timezone: string;
   status: string;
   members: { id: string; name: string }[];
+  leader: MemberRef | null;
   error: string | null;
   attempts: number;
   /** The times in words, by the server's clock. */
@@ -125,7 +130,7 @@ export interface ClusterEvent extends Subject {
 /** The row type of each table. */
 export interface Rows {
   members: Member;
-  services: RegisteredService;
+  services: Service;
   endpoints: Endpoint;
   schedules: Schedule;
   entries: Entry;
@@ -148,9 +153,14 @@ export interface Page<Row> {
   rows: Row[];
 }
 
+/** The first rows of a list. */
+export type Excerpt<Row> = Pick<Page<Row>, "total" | "rows">;
+
 export interface Overview {
   members: MemberBrief[];
-  services: Record<string, Service>;
+  groups: Record<string, Group>;
+  services: Excerpt<Service>;
+  schedules: Excerpt<Schedule>;
   entries: number | null;
   shared: number | null;
   elections: number | null;

@@ -1,4 +1,5 @@
-//! Groups the members by service, as in "checkout: 2 of 3". No finding depends on the groups.
+//! Groups the members by tag or name, as in "checkout: 2 of 3 alive". The groups are unrelated to
+//! registered services, and no finding depends on them.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,7 +11,7 @@ use super::workload::stem;
 use crate::session::guest::{COMMAND_TAG, TRANSIENT_TAG, is_transient};
 
 #[derive(Clone, Default, Serialize)]
-pub struct Service {
+pub struct Group {
     /// Members that respond and are synced.
     pub alive: usize,
     pub expected: usize,
@@ -39,27 +40,27 @@ pub(super) fn count(
     members: &[Member],
     dead: &[Accusation],
     registry: &Registry,
-) -> BTreeMap<String, Service> {
-    let mut services = BTreeMap::<String, Service>::new();
+) -> BTreeMap<String, Group> {
+    let mut groups = BTreeMap::<String, Group>::new();
     let mut listed = BTreeSet::new();
     for member in members.iter().filter(|member| !is_transient(member)) {
         let name = name(member.name(), member.tags());
         listed.extend(registry.lists(member).then(|| name.clone()));
-        let service = services.entry(name).or_default();
-        service.expected += 1;
-        service.alive += usize::from(member.status() == MemberStatus::Alive && member.is_synced());
+        let group = groups.entry(name).or_default();
+        group.expected += 1;
+        group.alive += usize::from(member.status() == MemberStatus::Alive && member.is_synced());
     }
     // A crash loop leaves many deaths at one address.
     let by_address: BTreeMap<_, _> = dead.iter().map(|death| (death.address, death)).collect();
     for death in by_address.values().filter(|death| !death.tags.contains_key(TRANSIENT_TAG)) {
-        services.entry(name(&death.name, &death.tags)).or_default().expected += 1;
+        groups.entry(name(&death.name, &death.tags)).or_default().expected += 1;
     }
-    // An address does not reveal its service, unless the registry lists only one service.
+    // An address does not reveal its group, unless the registry lists only one group.
     let owner = listed.first().filter(|_| listed.len() == 1).map_or("not joined", String::as_str);
     for endpoint in registry.missing(dead) {
-        let service = services.entry(owner.to_owned()).or_default();
-        service.expected += 1;
-        service.missing.push(endpoint.to_string());
+        let group = groups.entry(owner.to_owned()).or_default();
+        group.expected += 1;
+        group.missing.push(endpoint.to_string());
     }
-    services
+    groups
 }
