@@ -2115,6 +2115,20 @@ gossip_status gossip_watch_schedule(gossip_node node,
 // GOSSIP_ERR_INVALID_ARGUMENT: the watch is not a schedule, or has not had a run.
 gossip_status gossip_term_slot(gossip_watch job, int64_t *slot_ms);
 
+// Reads the last successful slot before that run, in milliseconds since the Unix epoch. Missed
+// slots become one run, so a run must cover the time from here to its slot.
+//
+// GOSSIP_ERR_INVALID_ARGUMENT: the watch is not a schedule, or has not had a run.
+gossip_status gossip_term_since(gossip_watch job, int64_t *since_ms);
+
+// Requests one extra run of a schedule, even during a pause, and returns its slot, which is the
+// current time. It does not wait for the run, which happens on the schedule's leader. The run is
+// not retried, and does not advance the schedule.
+//
+// GOSSIP_ERR_CLOSED: the watch is not a schedule, or was stopped. GOSSIP_ERR_LIMIT: 16 requested
+// runs have not finished. The other errors are those of gossip_share.
+gossip_status gossip_schedule_run_now(gossip_watch job, int64_t *slot_ms);
+
 
 /* ---- services: endpoints that are published while they are healthy ---- */
 

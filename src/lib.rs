@@ -152,6 +152,15 @@ pub use {
     model::EndpointState, model::keys::SCHEDULE_RECORD_PREFIX, store::leaders::JobFailure,
     store::leaders::schedule::ScheduleStatus, store::services::ServiceEndpoint,
 };
+// The CLI drains members and steers schedules with these, and the dashboard shows the result.
+#[doc(hidden)]
+pub use {
+    model::keys::{DRAIN_PREFIX, SCHEDULE_ORDER_PREFIX, schedule_pause_key},
+    store::drains::{DrainState, DrainStatus},
+    store::leaders::schedule::{OrderStatus, RunStatus, ScheduleVariant},
+    store::orders::ORDER_TEXT_MAX,
+    wire::order::Order,
+};
 // The CLI refuses to guess among the clusters of a host.
 #[doc(hidden)]
 pub use runtime::api::cluster_names;

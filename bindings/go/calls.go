@@ -224,6 +224,10 @@ package clustergossip
 // #cgo nocallback shim_watch_schedule
 // #cgo noescape shim_term_slot
 // #cgo nocallback shim_term_slot
+// #cgo noescape shim_term_since
+// #cgo nocallback shim_term_since
+// #cgo noescape shim_schedule_run_now
+// #cgo nocallback shim_schedule_run_now
 // #cgo noescape shim_service_register
 // #cgo nocallback shim_service_register
 // #cgo noescape shim_service_report
@@ -1083,6 +1087,21 @@ func gossip_watch_schedule(node nodeID, name string, expression string,
 func gossip_term_slot(job watchID) (int64, error) {
 	var slotMS C.int64_t
 	result := C.shim_term_slot(job.c(), &slotMS)
+	return int64(slotMS), failure(&result)
+}
+
+// Reads the last successful slot before that run, in milliseconds since the Unix epoch.
+func gossip_term_since(job watchID) (int64, error) {
+	var sinceMS C.int64_t
+	result := C.shim_term_since(job.c(), &sinceMS)
+	return int64(sinceMS), failure(&result)
+}
+
+// Requests one extra run of a schedule, even during a pause, and returns its slot, which is the
+// current time.
+func gossip_schedule_run_now(job watchID) (int64, error) {
+	var slotMS C.int64_t
+	result := C.shim_schedule_run_now(job.c(), &slotMS)
 	return int64(slotMS), failure(&result)
 }
 

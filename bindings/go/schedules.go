@@ -39,6 +39,9 @@ type Run struct {
 	// Slot is the time for which the run was scheduled, in UTC. A repeated run has the same slot,
 	// so use it as an idempotency key.
 	Slot time.Time
+	// Since is the last successful slot. Missed slots become one run, so cover the time from here
+	// to Slot.
+	Since time.Time
 	// Term is a fencing token, like [Lead.Term]. Consecutive runs on one node can have the same
 	// term.
 	Term uint64
@@ -65,10 +68,10 @@ type ScheduledJob struct {
 // time.Duration, or a string with an interval such as "30s" or a cron expression such as
 // "0 3 * * *".
 //
-// Each slot runs at least once. A run that returns an error or panics is logged and retried, and
-// missed slots become one run. The context of work is done if the node loses its lease or the
-// [Timeout] passes. A shutdown does not cancel it: [Node.Close] waits for the run, for up to 25 s,
-// or for leave_timeout if that is set.
+// A run that returns an error or panics is logged and retried. Missed slots become one run, which
+// must cover the time from [Run.Since] to [Run.Slot]. The context of work is done if the node loses
+// its lease or the [Timeout] passes. A shutdown does not cancel it: [Node.Close] waits for the run,
+// for up to 25 s, or for leave_timeout if that is set.
 //
 // It fails with ErrInvalidArgument, which names the wrong field of the expression or the time zone,
 // and like [Node.RunAsLeader] for the election of the same name.
@@ -96,7 +99,12 @@ func (n *Node) Schedule(name string, when any, work func(ctx context.Context, ru
 		if err != nil {
 			return err
 		}
-		return work(ctx, Run{Slot: time.UnixMilli(slot).UTC(), Term: lead.term, lead: lead})
+		since, err := gossip_term_since(id)
+		if err != nil {
+			return err
+		}
+		return work(ctx, Run{Slot: time.UnixMilli(slot).UTC(), Since: time.UnixMilli(since).UTC(),
+			Term: lead.term, lead: lead})
 	})
 	job := &ScheduledJob{id: id, done: make(chan struct{})}
 	go func() {
@@ -120,6 +128,19 @@ func scheduleExpression(when any) (string, error) {
 	}
 	return "", newError(ErrInvalidArgument,
 		fmt.Sprintf("the schedule must be a string or a time.Duration, got %v (%T)", when, when))
+}
+
+// RunNow requests one extra run on the schedule's leader, even during a pause, and returns its
+// slot. It does not wait for the run, which is not retried and does not advance the schedule.
+//
+// It fails with ErrClosed after [ScheduledJob.Stop], and with ErrLimit if 16 requested runs have
+// not finished.
+func (j *ScheduledJob) RunNow() (time.Time, error) {
+	slot, err := gossip_schedule_run_now(j.id)
+	if err != nil {
+		return time.Time{}, err
+	}
+	return time.UnixMilli(slot).UTC(), nil
 }
 
 // Stop ends this node's part in the schedule. A running slot continues. Stop does not wait for it,

@@ -53,6 +53,26 @@ func TestScheduleSurvivesFailuresUntilItsWorkStopsIt(t *testing.T) {
 	}
 }
 
+func TestScheduleReplacesAStoppedScheduleAndRunsOnRequest(t *testing.T) {
+	t.Parallel()
+	node, runs := join(patient(t), t), make(chan cg.Run, 1)
+	work := func(_ context.Context, run cg.Run) error {
+		runs <- run
+		return nil
+	}
+	stopped, err := node.Schedule("job", "@yearly", work)
+	must(t, err)
+	stopped.Stop()
+	job, err := node.Schedule("job", "@yearly", work)
+	must(t, err)
+	slot, err := job.RunNow()
+	must(t, err)
+	newYear := time.Date(slot.Year(), 1, 1, 0, 0, 0, 0, time.UTC)
+	if run := next(t, "the run", runs); !run.Slot.Equal(slot) || !run.Since.Equal(newYear) {
+		t.Fatal(run, slot)
+	}
+}
+
 func TestScheduledRunOutlastsTheSignalAndIsAwaitedByClose(t *testing.T) {
 	t.Parallel()
 	signal, cancel := context.WithCancel(patient(t))

@@ -1379,6 +1379,26 @@ static inline shim_result shim_term_slot(gossip_watch job, int64_t *slot_ms)
     return result;
 }
 
+static inline shim_result shim_term_since(gossip_watch job, int64_t *since_ms)
+{
+    shim_result result = {0};
+    if (result.status == GOSSIP_OK) {
+        result.status = gossip_term_since(job, since_ms);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
+    return result;
+}
+
+static inline shim_result shim_schedule_run_now(gossip_watch job, int64_t *slot_ms)
+{
+    shim_result result = {0};
+    if (result.status == GOSSIP_OK) {
+        result.status = gossip_schedule_run_now(job, slot_ms);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
+    return result;
+}
+
 static inline shim_result shim_service_register(gossip_node node, const char *name,
     size_t name_len, const char *endpoint, size_t endpoint_len, uint32_t flags, gossip_watch *out)
 {

@@ -62,7 +62,7 @@ fn run(Cli { options, command }: &Cli) -> Outcome {
     match command {
         Command::Members(filter) => members::members(options, &mut out, filter),
         Command::Services { name } => services::services(options, &mut out, name.as_deref()),
-        Command::Schedules { name } => services::schedules(options, &mut out, name.as_deref()),
+        Command::Schedules(args) => commands::schedules::run(options, &mut out, args),
         Command::Get(args) => look::get(options, &mut out, args),
         Command::Watch { selection, count } => look::watch(options, &mut out, selection, *count),
         Command::Owners(question) => owners::owners(options, &mut out, question),
@@ -88,6 +88,8 @@ fn run(Cli { options, command }: &Cli) -> Outcome {
         Command::Lead(job) => lead::run(options, job),
         Command::Ban(ban) => change::ban(options, &mut out, &ban.target, Some(ban)),
         Command::Unban(target) => change::ban(options, &mut out, target, None),
+        Command::Drain(new) => commands::drain::drain(options, &mut out, new),
+        Command::Undrain { target } => commands::drain::undrain(options, &mut out, target),
         Command::Retire(lost) => commands::retire::run(options, &mut out, lost),
         Command::Agent(agent) => agent::run(options, agent),
         Command::Elections => leader::list(options, &mut out),

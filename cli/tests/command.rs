@@ -6,6 +6,8 @@ mod agent;
 mod backup;
 #[path = "command/defaults.rs"]
 mod defaults;
+#[path = "command/drain.rs"]
+mod drain;
 #[path = "command/encryption.rs"]
 mod encryption;
 #[path = "command/guests.rs"]
@@ -29,6 +31,8 @@ mod neighbors;
 mod owners;
 #[path = "command/protobuf.rs"]
 mod protobuf;
+#[path = "command/schedules.rs"]
+mod schedules;
 #[path = "command/scripts.rs"]
 mod scripts;
 #[path = "command/services.rs"]

@@ -13,10 +13,9 @@ internal static class Cron
         await using Node node = await Node.JoinAsync("default");
         node.Schedule("reports", TimeSpan.FromSeconds(1), async (run, token) =>
         {
-            if (!node.SharedValue("reports/paused", false))
-            {
-                await File.AppendAllTextAsync(args[0], $"report in term {run.Term}\n", token);
-            }
+            long since = run.Since.ToUnixTimeSeconds(), slot = run.Slot.ToUnixTimeSeconds();
+            string line = $"report from {since} to {slot} in term {run.Term}\n";
+            await File.AppendAllTextAsync(args[0], line, token);
         });
 
         // At SIGTERM or Ctrl-C, the node waits for a running report, and leaves. This handler only

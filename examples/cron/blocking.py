@@ -8,9 +8,9 @@ import cluster_gossip
 
 
 def report(run: cluster_gossip.Run) -> None:
-    if not node.shared_value("reports/paused", default=False):
-        with open(sys.argv[1], "a", encoding="utf-8") as file:
-            file.write(f"report in term {run.term}\n")
+    since, slot = int(run.since.timestamp()), int(run.slot.timestamp())
+    with open(sys.argv[1], "a", encoding="utf-8") as file:
+        file.write(f"report from {since} to {slot} in term {run.term}\n")
 
 
 # At Ctrl-C or SIGTERM, the node waits for a running report, and leaves.

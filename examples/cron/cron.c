@@ -12,14 +12,15 @@ struct service {
 };
 
 /* Returns why the report has failed, or NULL. */
-static const char *report(gossip_node node, const char *path, uint64_t term) {
-    int32_t paused = 0;
-    const gossip_status status = gossip_shared_bool(node, "reports/paused", GOSSIP_NUL, &paused);
-    if (status) return gossip_status_text(status);
-    if (paused) return NULL;
+static const char *report(gossip_watch job, const char *path, uint64_t term) {
+    int64_t since_ms = 0;
+    int64_t slot_ms = 0;
+    if (gossip_term_since(job, &since_ms) || gossip_term_slot(job, &slot_ms))
+        return "cannot read the slot";
     FILE *file = fopen(path, "a");
     if (!file) return "cannot open the file";
-    const int written = fprintf(file, "report in term %" PRIu64 "\n", term);
+    const int written = fprintf(file, "report from %" PRId64 " to %" PRId64 " in term %" PRIu64 "\n",
+                                since_ms / 1000, slot_ms / 1000, term);
     return fclose(file) != 0 || written < 0 ? "cannot write to the file" : NULL;
 }
 
@@ -82,7 +83,7 @@ int main(int argc, char **argv) {
         /* Also records the previous run as a success, unless it has reported a failure. */
         if (gossip_term_wait(job, 0, -1, &term, err, sizeof err)) return fail(err);
         if (term == 0) break;
-        const char *failure = report(service.node, argv[1], term);
+        const char *failure = report(job, argv[1], term);
         if (failure) gossip_term_failed(job, term, failure, strlen(failure), &goes_on);
     }
     pthread_join(leaver, NULL);

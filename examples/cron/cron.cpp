@@ -1,6 +1,7 @@
 // Appends a report to a file every second, on only one replica. See README.md.
 #include <cluster_gossip.hpp>
 
+#include <chrono>
 #include <csignal>
 #include <fstream>
 #include <iostream>
@@ -9,10 +10,11 @@ namespace cg = cluster_gossip;
 
 namespace {
 
-void report(const cg::node &node, const std::string &path, std::uint64_t term) {
-    if (node.shared_value("reports/paused", false)) return;
+void report(const std::string &path, const cg::scheduled_run &run) {
+    const auto since = std::chrono::system_clock::to_time_t(run.since);
+    const auto slot = std::chrono::system_clock::to_time_t(run.slot);
     std::ofstream file(path, std::ios::app);
-    file << "report in term " << term << '\n';
+    file << "report from " << since << " to " << slot << " in term " << run.lead.term() << '\n';
     if (!file.flush()) throw std::runtime_error("cannot write to " + path);
 }
 
@@ -34,9 +36,8 @@ int main(int argc, char **argv) try {
     if (argc != 2) throw std::invalid_argument("usage: cron FILE");
     const sigset_t signals = block_signals();
     auto node = cg::node::join("default");
-    const auto job = node.schedule("reports", "1s", [&](const cg::scheduled_run &run) {
-        report(node, argv[1], run.lead.term());
-    });
+    const auto job =
+        node.schedule("reports", "1s", [&](const cg::scheduled_run &run) { report(argv[1], run); });
     int which = 0;
     sigwait(&signals, &which);
     node.close();  // waits for a running report

@@ -5,7 +5,7 @@ import { join } from "cluster-gossip";
 const path = process.argv[2];
 const node = await join("default"); // at SIGTERM, it waits for a running report, and leaves
 
-node.schedule("reports", "1s", async ({ term }) => {
-  if (node.sharedValue("reports/paused", false)) return;
-  await appendFile(path, `report in term ${term}\n`);
+node.schedule("reports", "1s", async ({ since, slot, term }) => {
+  const [from, to] = [since, slot].map((time) => Math.floor(time.getTime() / 1000));
+  await appendFile(path, `report from ${from} to ${to} in term ${term}\n`);
 });

@@ -3,14 +3,15 @@
 use std::error::Error;
 use std::fs::File;
 use std::io::Write;
+use std::time::UNIX_EPOCH;
 
-use cluster_gossip::{Node, ScheduleOptions};
+use cluster_gossip::{Node, Run, ScheduleOptions};
 
-fn report(node: &Node, path: &str, term: u64) -> Result<(), Box<dyn Error>> {
-    if !node.shared_value("reports/paused", false)? {
-        let mut file = File::options().append(true).create(true).open(path)?;
-        file.write_all(format!("report in term {term}\n").as_bytes())?;
-    }
+fn report(path: &str, run: Run<'_>) -> Result<(), Box<dyn Error>> {
+    let since = run.since.duration_since(UNIX_EPOCH)?.as_secs();
+    let slot = run.slot.duration_since(UNIX_EPOCH)?.as_secs();
+    let line = format!("report from {since} to {slot} in term {}\n", run.lead.term());
+    File::options().append(true).create(true).open(path)?.write_all(line.as_bytes())?;
     Ok(())
 }
 
@@ -31,10 +32,8 @@ fn main() -> Result<(), Box<dyn Error>> {
     #[cfg(unix)]
     let mut signals = stop_signals()?;
 
-    let reader = node.clone();
-    let _job = node.schedule("reports", "1s", ScheduleOptions::new(), move |run| {
-        report(&reader, &path, run.lead.term())
-    })?;
+    let _job =
+        node.schedule("reports", "1s", ScheduleOptions::new(), move |run| report(&path, run))?;
 
     #[cfg(unix)]
     signals.forever().next();

@@ -12,11 +12,12 @@ def append(line: str) -> None:
         file.write(line)
 
 
-async def main() -> None:
-    async def report(run: cluster_gossip.Run) -> None:
-        if not node.shared_value("reports/paused", default=False):
-            await asyncio.to_thread(append, f"report in term {run.term}\n")
+async def report(run: cluster_gossip.Run) -> None:
+    since, slot = int(run.since.timestamp()), int(run.slot.timestamp())
+    await asyncio.to_thread(append, f"report from {since} to {slot} in term {run.term}\n")
 
+
+async def main() -> None:
     # At Ctrl-C or SIGTERM, the node waits for a running report, and leaves.
     async with cluster_gossip.join("default") as node:
         node.schedule("reports", "1s", report)

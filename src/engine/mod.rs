@@ -339,6 +339,7 @@ impl Engine {
     fn settle(&mut self) {
         self.settle_effects();
         while let Some(news) = self.cx.store.news.take() {
+            self.review_drain();
             let cx = &mut self.cx;
             self.bans.on_news(cx, news);
             if news.has(News::BANS) {

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use super::objects::WatchObject;
 use super::types::{gossip_node, gossip_status, gossip_watch};
-use super::watch::add;
+use super::watch::{add, find};
 use crate::error::Result;
 use crate::ffi::support::guard::{guard, guard_err};
 use crate::ffi::support::handle;
@@ -77,6 +77,41 @@ pub unsafe extern "C" fn gossip_term_slot(job: gossip_watch, slot_ms: *mut i64) 
         let place = unsafe { out(slot_ms) }?;
         let slot = handle::get::<WatchObject>(job.id)?.watch.seat()?.slot();
         place.put(slot.ok_or_else(|| invalid("this watch has not started a scheduled run"))?);
+        Ok(())
+    })
+}
+
+/// Reads the last successful slot before that run, in milliseconds since the Unix epoch. Missed
+/// slots become one run, so a run must cover the time from here to its slot.
+///
+/// GOSSIP_ERR_INVALID_ARGUMENT: the watch is not a schedule, or has not had a run.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn gossip_term_since(job: gossip_watch, since_ms: *mut i64) -> gossip_status {
+    guard(|| {
+        // SAFETY: the caller passes NULL or a place for the result.
+        let place = unsafe { out(since_ms) }?;
+        let since = handle::get::<WatchObject>(job.id)?.watch.seat()?.since();
+        place.put(since.ok_or_else(|| invalid("this watch has not started a scheduled run"))?);
+        Ok(())
+    })
+}
+
+/// Requests one extra run of a schedule, even during a pause, and returns its slot, which is the
+/// current time. It does not wait for the run, which happens on the schedule's leader. The run is
+/// not retried, and does not advance the schedule.
+///
+/// GOSSIP_ERR_CLOSED: the watch is not a schedule, or was stopped. GOSSIP_ERR_LIMIT: 16 requested
+/// runs have not finished. The other errors are those of gossip_share.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn gossip_schedule_run_now(
+    job: gossip_watch,
+    slot_ms: *mut i64,
+) -> gossip_status {
+    guard(|| {
+        // SAFETY: the caller passes NULL or a place for the result.
+        let place = unsafe { out(slot_ms) }?;
+        let (object, node) = find(job)?;
+        place.put(node.node.request_run(object.watch.seat()?)?);
         Ok(())
     })
 }

@@ -166,6 +166,28 @@ pub const SCHEDULE_PREFIX: &str = "cluster:schedule/";
 /// because a shared-values file that has a reserved key is invalid.
 pub const SCHEDULE_RECORD_PREFIX: &str = "schedule:";
 
+/// The prefix of the keys by which members confirm the pause of a schedule, and its requests.
+pub const SCHEDULE_ORDERS_PREFIX: &str = "cluster:orders/";
+
+/// The common prefix of the shared values that pause schedules and request runs.
+pub const SCHEDULE_ORDER_PREFIX: &str = "schedule-";
+
+/// The key of the shared value that pauses or resumes a schedule.
+pub fn schedule_pause_key(name: &str) -> String {
+    format!("{SCHEDULE_ORDER_PREFIX}pause:{name}")
+}
+
+/// The prefix of the shared values that request runs of a schedule. The slot follows it.
+pub fn schedule_run_prefix(name: &str) -> String {
+    format!("{SCHEDULE_ORDER_PREFIX}run:{name}/")
+}
+
+/// The prefix of the shared values that drain members. The target follows it.
+pub const DRAIN_PREFIX: &str = "drain:";
+
+/// The key by which a member confirms that it is drained.
+pub const DRAIN_STATE_KEY: &str = "cluster:drain";
+
 /// The prefix of the keys that hold the last failure of a leader job. It is as long as
 /// [`LEAD_PREFIX`], so that every election name fits.
 pub const FAILURE_PREFIX: &str = "cluster:fail/";

@@ -27,12 +27,20 @@ pub enum EndpointState {
     Starting,
     /// The application has withdrawn the endpoint, and is shutting down.
     Stopping,
+    /// An operator has drained its member.
+    Drained,
 }
 
 impl EndpointState {
     /// All states.
-    pub const ALL: [EndpointState; 5] =
-        [Self::Healthy, Self::Failing, Self::Unresponsive, Self::Starting, Self::Stopping];
+    pub const ALL: [EndpointState; 6] = [
+        Self::Healthy,
+        Self::Failing,
+        Self::Unresponsive,
+        Self::Starting,
+        Self::Stopping,
+        Self::Drained,
+    ];
 
     /// The name in entries, metrics and the CLI.
     pub fn word(self) -> &'static str {
@@ -42,6 +50,7 @@ impl EndpointState {
             Self::Unresponsive => "unresponsive",
             Self::Starting => "starting",
             Self::Stopping => "stopping",
+            Self::Drained => "drained",
         }
     }
 }

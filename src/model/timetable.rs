@@ -1,20 +1,19 @@
 //! When a scheduled job is due. All times are milliseconds since the Unix epoch.
 
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
+
 use croner::Cron;
-use croner::parser::{CronParser, FixedTimeRule, Seconds, Year};
 use jiff::Timestamp;
-use jiff::tz::TimeZone;
+use jiff::tz::{TimeZone, TimeZoneDatabase};
 
 use crate::error::{Error, Result, Status, shown};
+use crate::model::cron;
 
 /// A shorter interval would mostly measure the time that it takes to record a run.
 const INTERVAL_MIN_MS: i64 = 1000;
 
 /// Bounds the record of a schedule. The longest useful expression lists 60 minutes.
 const EXPRESSION_MAX: usize = 400;
-
-/// The fields of a cron expression. The first is optional.
-const FIELDS: [&str; 6] = ["second", "minute", "hour", "day of month", "month", "day of week"];
 
 /// An interval, or a cron expression in a time zone. Each time that it names is a *slot*.
 #[derive(Clone, Debug)]
@@ -52,17 +51,48 @@ impl Timetable {
                 let why = "is an interval, which has no time zone; write a cron expression";
                 return Err(invalid(&expression, why));
             }
+            Ok(_) if let Some(why) = calendar_unit(interval) => {
+                return Err(invalid(&expression, &why));
+            }
             Ok(interval) => match i64::try_from(interval.as_millis()) {
                 Ok(ms) if ms >= INTERVAL_MIN_MS => Rule::Interval(ms),
                 _ => return Err(invalid(&expression, "must be an interval of at least 1s")),
             },
-            Err(_) => Rule::Cron(Box::new(parse_cron(&expression)?), zone),
+            Err(_) => {
+                let cron = cron::parse(&expression).map_err(|why| invalid(&expression, &why))?;
+                Rule::Cron(Box::new(cron), zone)
+            }
         };
         let timetable = Timetable { expression, zone_name, rule };
         // Every valid combination of a day and a month recurs, so any starting point will do.
         match timetable.first_after(0) {
             Some(_) => Ok(timetable),
             None => Err(invalid(&timetable.expression, "is never due; check its day of month")),
+        }
+    }
+
+    /// Reads what another member has published. It uses the bundled time zone database, because
+    /// the engine must not read files.
+    pub(crate) fn of_peer(expression: &str, zone: &str) -> Option<Timetable> {
+        Timetable::parse(expression, TimeZoneDatabase::bundled().get(zone).ok()?).ok()
+    }
+
+    /// Separates the time zone from an expression such as `CRON_TZ=Asia/Tokyo 0 3 * * *`.
+    pub(crate) fn split_zone(expression: &str) -> (Option<&str>, &str) {
+        let text = expression.trim_start();
+        let rest = text.strip_prefix("CRON_TZ=").or_else(|| text.strip_prefix("TZ="));
+        let parts = rest.map(|rest| rest.split_once(char::is_whitespace).unwrap_or((rest, "")));
+        parts.map_or((None, expression), |(zone, rest)| (Some(zone), rest))
+    }
+
+    /// Whether two timetables differ only in their spelling.
+    pub(crate) fn has_same_slots(&self, other: &Timetable) -> bool {
+        match (&self.rule, &other.rule) {
+            (Rule::Interval(own), Rule::Interval(other)) => own == other,
+            (Rule::Cron(own, _), Rule::Cron(cron, _)) => {
+                own == cron && self.zone_name == other.zone_name
+            }
+            _ => false,
         }
     }
 
@@ -105,40 +135,30 @@ impl Timetable {
     }
 }
 
-fn parse_cron(expression: &str) -> Result<Cron> {
-    let parser = CronParser::builder()
-        .seconds(Seconds::Optional)
-        .year(Year::Disallowed)
-        .sloppy_ranges(true)
-        .fixed_time_rule(FixedTimeRule::NoWildcard)
-        .build();
-    parser.parse(expression).map_err(|error| {
-        let fields: Vec<&str> = expression.split(' ').collect();
-        if !(FIELDS.len() - 1..=FIELDS.len()).contains(&fields.len()) {
-            let why = "is neither an interval with a unit, such as 30s, nor a cron expression with \
-                       five fields, such as \"0 3 * * *\"";
-            return invalid(expression, why);
+/// Why an interval in months or years is refused: it would be 30.44 or 365.25 days, which drifts
+/// through the calendar. And `5M` usually means minutes.
+fn calendar_unit(interval: &str) -> Option<String> {
+    let mut units = interval.split(|c: char| !c.is_alphabetic());
+    let remedy = units.find_map(|unit| match unit {
+        "M" => Some(format!(
+            "write {} for minutes, or a cron expression such as \"@monthly\"",
+            shown(&interval.replace('M', "m"))
+        )),
+        _ if unit.starts_with("month") => {
+            Some("write a cron expression such as \"@monthly\" or \"0 0 1 */3 *\"".to_owned())
         }
-        // The parser's errors do not name the field, so each field is tried alone.
-        let fails_alone = |at: &usize| {
-            let mut alone = vec!["*"; fields.len()];
-            alone[*at] = fields[*at];
-            parser.parse(&alone.join(" ")).is_err()
-        };
-        match (0..fields.len()).find(fails_alone) {
-            Some(at) => {
-                let name = FIELDS[FIELDS.len() - fields.len() + at];
-                let range = ["0 to 59", "0 to 59", "0 to 23", "1 to 31", "1 to 12", "0 to 7"]
-                    [FIELDS.len() - fields.len() + at];
-                let why = format!(
-                    "has an invalid {name} field, {}; its values are {range}",
-                    shown(fields[at])
-                );
-                invalid(expression, &why)
-            }
-            None => invalid(expression, &format!("is invalid: {error}")),
+        _ if unit.starts_with('y') => {
+            Some("write a cron expression such as \"@yearly\"".to_owned())
         }
-    })
+        _ => None,
+    })?;
+    Some(format!("counts months or years, which have no fixed length; {remedy}"))
+}
+
+/// A time that a peer may have written, so it can be out of range. That gives the epoch.
+pub(crate) fn system_time(time: i64) -> SystemTime {
+    let valid = Timestamp::from_millisecond(time).ok().and(u64::try_from(time).ok());
+    UNIX_EPOCH + Duration::from_millis(valid.unwrap_or(0))
 }
 
 /// A time for people, such as `2030-01-31T03:00:00Z`.
@@ -194,6 +214,31 @@ mod tests {
     }
 
     #[test]
+    fn step_from_the_start_of_a_field_is_a_wildcard() {
+        for (expression, plain) in [
+            ("0 8 20 * */1", "0 8 20 * *"),
+            ("0 8 20 * 0/1", "0 8 20 * *"),
+            ("0 9 */1 * MON", "0 9 * * MON"),
+            ("0 30 0/1 * * ?", "30 * * * *"),
+            ("0 30 0/2 * * ?", "30 */2 * * *"),
+            ("*/60 * * * *", "0 * * * *"),
+        ] {
+            let slots = |text| slots::<6>(&berlin(text), "2030-10-26T22:00:00Z");
+            assert_eq!(slots(expression), slots(plain), "{expression}");
+        }
+    }
+
+    #[test]
+    fn spelling_does_not_make_timetables_differ() {
+        let is_same = |a, b, zone| {
+            let other = Timetable::of_peer(b, zone).unwrap();
+            Timetable::of_peer(a, "UTC").unwrap().has_same_slots(&other)
+        };
+        assert!(is_same("1m", "60000ms", "UTC") && is_same("@daily", "0 0 * * *", "UTC"));
+        assert!(!is_same("1m", "2m", "UTC") && !is_same("@daily", "@daily", "Asia/Tokyo"));
+    }
+
+    #[test]
     fn error_names_the_field() {
         for (expression, expected) in [
             ("61 3 * * *", "invalid minute field, \"61\""),
@@ -208,6 +253,15 @@ mod tests {
             ("30", "with a unit"),
             ("", "with a unit"),
             ("500ms", "at least 1s"),
+            ("*/90 * * * *", "write the interval \"90m\""),
+            ("0 0/36 * * *", "write the interval \"36h\""),
+            ("0 0 */45 * *", "write the interval \"45d\""),
+            ("5M", "write \"5m\" for minutes"),
+            ("1H30M", "write \"1H30m\" for minutes"),
+            ("1month", "\"@monthly\""),
+            ("@every 1y", "\"@yearly\""),
+            ("0 22-2 * * *", "write \"22-23,0-2\""),
+            ("0 3 * NOV-FEB *", "write \"NOV-12,1-FEB\""),
         ] {
             let error = Timetable::parse(expression, TimeZone::UTC).unwrap_err();
             assert!(error.message().contains(expected), "{expression}: {error}");

@@ -13,6 +13,7 @@
 mod alerts;
 mod announced;
 pub mod consensus;
+pub mod drains;
 pub mod entries;
 pub mod events;
 pub mod export;
@@ -23,6 +24,7 @@ pub mod members;
 pub mod merge;
 pub mod messages;
 pub(crate) mod news;
+pub mod orders;
 mod owners;
 mod redaction;
 mod rejected;
@@ -101,6 +103,7 @@ pub struct Store {
     /// The candidacies of this node.
     seats: Mutex<Vec<Arc<leaders::Seat>>>,
     services: services::Services,
+    drain: drains::Applied,
     shared: shared::Shared,
     pub(crate) messages: messages::Messages,
     /// Changes that the engine's services have not seen yet.
@@ -158,6 +161,7 @@ impl Store {
             roster: Mutex::default(),
             seats: Mutex::default(),
             services: services::Services::default(),
+            drain: drains::Applied::default(),
             shared: shared::Shared::default(),
             messages: messages::Messages::new(&settings, wake_engine),
             roster_key: settings.roster_key.as_str().into(),

@@ -10,6 +10,7 @@ pub mod envelope;
 pub mod fields;
 pub mod frame;
 pub mod json;
+pub mod order;
 pub mod packet;
 pub mod proto;
 mod records;

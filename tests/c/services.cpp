@@ -165,6 +165,21 @@ TEST(failed_run_is_reported_and_the_destructor_waits_for_a_run) {
     CHECK_SOON(output.has("no database"));
 }
 
+TEST(schedule_runs_on_request) {
+    std::atomic<bool> has_run{false};
+    auto node = join();
+    std::chrono::system_clock::time_point slot, since;
+    const auto job = node.try_schedule("job", 24h * 365, [&](const cg::scheduled_run &run) {
+        slot = run.slot;
+        since = run.since;
+        has_run = true;
+    });
+    const auto requested = job->try_run_now();
+    CHECK_SOON(has_run.load());
+    CHECK(requested && slot == *requested);
+    CHECK(since == slot - (slot.time_since_epoch() % (24h * 365)));
+}
+
 TEST(run_outlasts_the_withdrawal_and_is_awaited_by_close) {
     std::atomic<int> runs{0};
     std::atomic<bool> has_finished{false};
@@ -241,6 +256,7 @@ int main() {
     RUN(registration_reports_failures_and_waits_for_its_check);
     RUN(forked_child_destroys_registration_and_job_without_waiting);
     RUN(schedule_refuses_bad_arguments_at_the_call);
+    RUN(schedule_runs_on_request);
     RUN(failed_run_is_reported_and_the_destructor_waits_for_a_run);
 #if CLUSTER_GOSSIP_EXCEPTIONS
     RUN(exceptions_of_checks_and_handlers_are_reported);

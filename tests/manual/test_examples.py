@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import itertools
 import re
 import shlex
 import signal
@@ -69,6 +70,7 @@ def flags(service: Service) -> None:
     shows("b", "on")
     service.witness.share("flags/checkout", "ture")
     service.prints("a", '"flags/checkout" is ignored')
+    until("check shows the mistake", lambda: "shared_value" in service.check())
     shows("a", "on")
     service.witness.share("flags/checkout", 0)
     shows("a", "off")
@@ -86,20 +88,21 @@ def cron(service: Service) -> None:
         lines = service.read("out/reports").splitlines()
         return max((int(line.split()[-1]) for line in lines), default=0)
 
-    service.witness.share("reports/paused", "ture")
     for name in "ab":
         service.start(name, "out/reports")
 
     # The output directory does not exist yet.
     until("both have failed", lambda: all("is retried" in service.output(it) for it in "ab"))
-    assert all(service.output(it).count('"reports/paused" is ignored') == 1 for it in "ab")
     until("check shows the failure", lambda: "schedule_failing" in service.check())
-    assert "shared_value" in service.check()
     (service.folder / "out").mkdir()
     first = until("the job runs", last_term)
 
     service.terminate(until("the leader is known", lambda: service.witness.leader("reports")).id)
     until("the other replica takes over", lambda: last_term() > first)
+    # The first report covers the slots that failed, and no report leaves a gap.
+    spans = re.findall(r"from (\d+) to (\d+)", service.read("out/reports"))
+    assert int(spans[0][1]) - int(spans[0][0]) > 1, spans
+    assert all(since <= slot for (_, slot), (since, _) in itertools.pairwise(spans)), spans
 
     [last] = service.replicas
     failures = service.output(last).count("is retried")

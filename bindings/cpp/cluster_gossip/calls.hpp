@@ -1137,6 +1137,25 @@ gossip_term_slot(gossip_watch job) {
     return c_slot_ms;
 }
 
+/// Reads the last successful slot before that run, in milliseconds since the Unix epoch.
+inline result<std::int64_t>
+gossip_term_since(gossip_watch job) {
+    std::int64_t c_since_ms{};
+    const auto status = CLUSTER_GOSSIP_C(gossip_term_since)(job, &c_since_ms);
+    if (status != GOSSIP_OK) return last_error(status);
+    return c_since_ms;
+}
+
+/// Requests one extra run of a schedule, even during a pause, and returns its slot, which is the
+/// current time.
+inline result<std::int64_t>
+gossip_schedule_run_now(gossip_watch job) {
+    std::int64_t c_slot_ms{};
+    const auto status = CLUSTER_GOSSIP_C(gossip_schedule_run_now)(job, &c_slot_ms);
+    if (status != GOSSIP_OK) return last_error(status);
+    return c_slot_ms;
+}
+
 /// Publishes an endpoint under a service name of 1 to 200 bytes, for as long as it is healthy.
 inline result<gossip_watch>
 gossip_service_register(gossip_node node, std::string_view name, std::string_view endpoint,

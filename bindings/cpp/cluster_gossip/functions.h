@@ -187,6 +187,8 @@
     X(gossip_stop_jobs) \
     X(gossip_watch_schedule) \
     X(gossip_term_slot) \
+    X(gossip_term_since) \
+    X(gossip_schedule_run_now) \
     X(gossip_service_register) \
     X(gossip_service_report) \
     X(gossip_service_withdraw) \

@@ -23,6 +23,8 @@ struct scheduled_run {
     std::chrono::system_clock::time_point slot;
     /// Its term() is a fencing token. The run must return promptly when wait_end returns true.
     const leadership &lead;
+    /// The last successful slot. Missed slots become one run, so cover the time from here to slot.
+    std::chrono::system_clock::time_point since{};
 };
 
 /// A schedule that this node takes part in; made by node::schedule. The destructor stops it, and
@@ -34,6 +36,18 @@ public:
         if (it_) gossip_job_stop(it_->served->get());
     }
 
+    /// Requests one extra run on the schedule's leader, even during a pause, and returns its slot.
+    /// It does not wait for the run, which is not retried and does not advance the schedule.
+    result<std::chrono::system_clock::time_point> try_run_now() const {
+        const auto slot =
+            detail::c::gossip_schedule_run_now(it_ ? it_->served->get() : gossip_watch{});
+        if (!slot) return slot.error();
+        return time_of(*slot);
+    }
+
+#define CLUSTER_GOSSIP_THROWING_SCHEDULED_JOB
+#include "cluster_gossip/throwing.hpp"
+
 private:
     template <class N>
     friend class scheduling;
@@ -41,6 +55,10 @@ private:
         leader_job job(owner, seat);
         it_.reset(new detail::background{job.seat_.seat_, CLUSTER_GOSSIP_C(gossip_job_stop)});
         it_->thread = std::make_unique<std::thread>(run, std::move(job), std::move(work));
+    }
+
+    static std::chrono::system_clock::time_point time_of(std::int64_t since_epoch_ms) {
+        return std::chrono::system_clock::time_point(milliseconds(since_epoch_ms));
     }
 
     static void run(const leader_job &job, const leader_work &work) {
@@ -62,7 +80,9 @@ private:
         return [seat, f = std::make_shared<F>(std::move(work))](const leadership &lead) {
             const auto slot = detail::c::gossip_term_slot(seat);
             if (!slot) return fail(seat, lead, slot.error());
-            const scheduled_run it{decltype(scheduled_run::slot)(milliseconds(*slot)), lead};
+            const auto since = detail::c::gossip_term_since(seat);
+            if (!since) return fail(seat, lead, since.error());
+            const scheduled_run it{time_of(*slot), lead, time_of(*since)};
             if constexpr (std::is_void_v<returned>) {
                 (*f)(it);
             } else if (const auto done = (*f)(it); !done) {
@@ -86,8 +106,8 @@ public:
     /// names: an interval such as "30s", or a cron expression such as "0 3 * * *". Returns
     /// immediately. The work runs on a thread of its own, for as long as the result exists.
     ///
-    /// The work returns void or result<void>. Each slot runs at least once: a run that throws or
-    /// returns an error is logged and retried, and missed slots become one run.
+    /// The work returns void or result<void>. A run that throws or returns an error is logged and
+    /// retried. Missed slots become one run, which must cover the time from its since to its slot.
     ///
     /// GOSSIP_ERR_INVALID_ARGUMENT names the wrong field of the expression, or the time zone.
     template <class F>

@@ -429,6 +429,15 @@
 #endif
 #endif
 
+#ifdef CLUSTER_GOSSIP_THROWING_SCHEDULED_JOB
+#undef CLUSTER_GOSSIP_THROWING_SCHEDULED_JOB
+#if CLUSTER_GOSSIP_EXCEPTIONS
+    std::chrono::system_clock::time_point run_now() const {
+        return try_run_now().value();
+    }
+#endif
+#endif
+
 #ifdef CLUSTER_GOSSIP_THROWING_SCHEDULING
 #undef CLUSTER_GOSSIP_THROWING_SCHEDULING
 #if CLUSTER_GOSSIP_EXCEPTIONS

@@ -81,9 +81,10 @@ namespace Microsoft.Extensions.DependencyInjection
 
         /// <summary>Runs a job at set times on one replica. Each run has its own scope.</summary>
         /// <remarks>
-        /// Each slot runs at least once. A run that throws is retried, and missed slots become one
-        /// run. At shutdown, a running slot gets five sixths of the host's <c>ShutdownTimeout</c>.
-        /// The host does not start if the expression or the time zone is invalid.
+        /// A run that throws is retried. Missed slots become one run, for the time since the last
+        /// success. At shutdown, a running slot gets five sixths of the host's
+        /// <c>ShutdownTimeout</c>. The host does not start if the expression or the time zone is
+        /// invalid.
         /// </remarks>
         /// <typeparam name="T">The job.</typeparam>
         /// <param name="services">The services.</param>

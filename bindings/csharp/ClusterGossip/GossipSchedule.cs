@@ -16,6 +16,16 @@ namespace ClusterGossip
             ended = Background.Loop("a schedule", loop);
         }
 
+        /// <summary>Requests one extra run on the schedule's leader, even during a pause.</summary>
+        /// <remarks>
+        /// It does not wait for the run, which is not retried and does not advance the schedule.
+        /// </remarks>
+        /// <returns>The slot of the run, which is the current time.</returns>
+        /// <exception cref="GossipException">
+        /// The schedule was stopped, or 16 requested runs have not finished.
+        /// </exception>
+        public DateTimeOffset RunNow() => job.RunNow();
+
         /// <summary>Starts no further run on this node. A running slot is not canceled.</summary>
         /// <returns>A task that completes when the running slot, if any, has returned.</returns>
         public Task StopAsync()

@@ -41,8 +41,8 @@ namespace ClusterGossip
 
         /// <summary>Runs a function at set times on one node of the cluster.</summary>
         /// <remarks>
-        /// Each slot runs at least once. A run that throws is retried, and missed slots become one
-        /// run. At shutdown no run starts, and a running slot continues.
+        /// A run that throws is retried. Missed slots become one run, which must cover the time
+        /// from its Since to its Slot. At shutdown no run starts, and a running slot continues.
         /// </remarks>
         /// <param name="name">The name of the schedule: 1 to 200 bytes of UTF-8.</param>
         /// <param name="expression">
@@ -64,7 +64,8 @@ namespace ClusterGossip
             Watch job =
                 Watch.Schedule(this, name, expression, options ?? new GossipScheduleOptions());
             return new GossipSchedule(job, () => RunTermsAsync(job,
-                (lead, token) => work(new ScheduledRun(job.Slot, lead.Term), token), default));
+                (lead, token) => work(new ScheduledRun(job.Slot, lead.Term, job.Since), token),
+                default));
         }
 
         /// <summary>Runs a function at each multiple of an interval since the Unix epoch.</summary>

@@ -137,6 +137,20 @@ namespace ClusterGossip.Tests
             Check.Equal(3, runs.Count);
         }
 
+        public async Task ScheduleReplacesAStoppedScheduleAndRunsOnRequest()
+        {
+            Node node = Open();
+            TaskCompletionSource<ScheduledRun> ran = new TaskCompletionSource<ScheduledRun>();
+            node.Schedule("job", "@yearly", (_, _) => Task.CompletedTask).Dispose();
+            using GossipSchedule job =
+                node.Schedule("job", "@yearly", (run, _) => Task.FromResult(ran.TrySetResult(run)));
+            DateTimeOffset slot = job.RunNow();
+            await InTime(ran.Task);
+            ScheduledRun first = await ran.Task;
+            Check.Equal(slot, first.Slot);
+            Check.Equal(new DateTimeOffset(slot.Year, 1, 1, 0, 0, 0, TimeSpan.Zero), first.Since);
+        }
+
         [Slow]
         public async Task IgnoredScheduleRunsAndItsTimeoutCancelsTheRun()
         {

@@ -116,7 +116,7 @@ class Node extends cluster_1.AttachedNode {
      * Runs `work` on one node of the cluster at each time that `when` names: a cron expression such
      * as "0 3 * * *", or an interval such as "30s" or a number of milliseconds. Returns immediately.
      *
-     * Each slot runs at least once. A failed run is retried, and missed slots become one run.
+     * A failed run is retried. Missed slots become one run, for the time from `since` to `slot`.
      */
     schedule(name, when, work, options = {}) {
         return new schedules_1.ScheduledJob(this.handle, name, when, work, options);

@@ -12,11 +12,19 @@ export interface ScheduleOptions {
 export interface Run extends Omit<Lead, "reportProgress"> {
     /** The scheduled time. A repeated run has the same slot, so use it as an idempotency key. */
     readonly slot: Date;
+    /** The last successful slot. Missed slots become one run, so cover the time up to `slot`. */
+    readonly since: Date;
 }
 /** A schedule that runs in the background. It keeps the process alive until it stops. */
 export declare class ScheduledJob {
     private readonly stopping;
+    private readonly job;
     private readonly ended;
+    /**
+     * Requests one extra run on the schedule's leader, even during a pause, and returns its slot. It
+     * does not wait for the run, which is not retried and does not advance the schedule.
+     */
+    runNow(): Date;
     /** Starts no further run on this node. Resolves when a running slot has returned. */
     stop(): Promise<void>;
     /** Leaves the wait for a running slot to the node's `close`, which has a time limit. */

@@ -45,6 +45,7 @@ const SCHEDULE_OPTIONS = { timezone: true, timeout: true, deadline: true };
 /** A schedule that runs in the background. It keeps the process alive until it stops. */
 class ScheduledJob {
     stopping = new AbortController();
+    job;
     ended;
     /** @internal */
     constructor(node, name, when, work, options) {
@@ -53,9 +54,20 @@ class ScheduledJob {
         const { timezone = "", timeout = 0, deadline = 0 } = options;
         const expression = typeof when === "number" ? `${(0, convert_1.millis)(when, "the interval")}ms` : when;
         const job = c.gossip_watch_schedule(node, name, expression, timezone, timeout, deadline);
-        const runSlot = ({ term, signal, remaining }) => work({ slot: new Date(Number(c.gossip_term_slot(job))), term, signal, remaining });
+        this.job = job;
+        const runSlot = ({ term, signal, remaining }) => {
+            const slot = new Date(c.gossip_term_slot(job));
+            return work({ slot, since: new Date(c.gossip_term_since(job)), term, signal, remaining });
+        };
         const { signal } = this.stopping;
         this.ended = (0, leader_1.runTerms)(node, job, "schedule", { signal }, runSlot).catch(changes_1.warn);
+    }
+    /**
+     * Requests one extra run on the schedule's leader, even during a pause, and returns its slot. It
+     * does not wait for the run, which is not retried and does not advance the schedule.
+     */
+    runNow() {
+        return new Date(c.gossip_schedule_run_now(this.job));
     }
     /** Starts no further run on this node. Resolves when a running slot has returned. */
     async stop() {

@@ -18,6 +18,8 @@ export interface ScheduleOptions {
 export interface Run extends Omit<Lead, "reportProgress"> {
   /** The scheduled time. A repeated run has the same slot, so use it as an idempotency key. */
   readonly slot: Date;
+  /** The last successful slot. Missed slots become one run, so cover the time up to `slot`. */
+  readonly since: Date;
 }
 
 const SCHEDULE_OPTIONS = { timezone: true, timeout: true, deadline: true } as const;
@@ -25,6 +27,7 @@ const SCHEDULE_OPTIONS = { timezone: true, timeout: true, deadline: true } as co
 /** A schedule that runs in the background. It keeps the process alive until it stops. */
 export class ScheduledJob {
   private readonly stopping = new AbortController();
+  private readonly job: number;
   private readonly ended: Promise<unknown>;
 
   /** @internal */
@@ -40,10 +43,21 @@ export class ScheduledJob {
     const { timezone = "", timeout = 0, deadline = 0 } = options;
     const expression = typeof when === "number" ? `${millis(when, "the interval")}ms` : when;
     const job = c.gossip_watch_schedule(node, name, expression, timezone, timeout, deadline);
-    const runSlot = ({ term, signal, remaining }: Lead) =>
-      work({ slot: new Date(Number(c.gossip_term_slot(job))), term, signal, remaining });
+    this.job = job;
+    const runSlot = ({ term, signal, remaining }: Lead) => {
+      const slot = new Date(c.gossip_term_slot(job));
+      return work({ slot, since: new Date(c.gossip_term_since(job)), term, signal, remaining });
+    };
     const { signal } = this.stopping;
     this.ended = runTerms(node, job, "schedule", { signal }, runSlot).catch(warn);
+  }
+
+  /**
+   * Requests one extra run on the schedule's leader, even during a pause, and returns its slot. It
+   * does not wait for the run, which is not retried and does not advance the schedule.
+   */
+  runNow(): Date {
+    return new Date(c.gossip_schedule_run_now(this.job));
   }
 
   /** Starts no further run on this node. Resolves when a running slot has returned. */

@@ -106,6 +106,17 @@ slowTest("a schedule survives an exception, and stop waits for an uncanceled run
   assert.equal(runs.length, 4);
 });
 
+test("a schedule replaces a stopped schedule, and runs on request", async (t) => {
+  const [node] = (await start(t)).nodes;
+  const runs = [];
+  const stopped = node.schedule("job", "@yearly", () => {}).stop();
+  const slot = node.schedule("job", "@yearly", (run) => runs.push(run)).runNow();
+  await stopped;
+  await waitUntil(() => runs.length > 0);
+  assert.deepEqual(runs[0].slot, slot);
+  assert.equal(runs[0].since.getTime(), Date.UTC(slot.getUTCFullYear()));
+});
+
 slowTest("the timeout of a schedule aborts the run", async (t) => {
   const [node] = (await start(t)).nodes;
   let aborts = 0;

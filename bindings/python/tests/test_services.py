@@ -105,7 +105,7 @@ def test_each_kind_of_function_runs_and_survives_its_exceptions(node):
     def fail_first(name, run):
         runs[name].put((run, threading.current_thread() is threading.main_thread()))
         if runs[name].qsize() == 1:
-            raise SystemExit if name == "thread" else OSError
+            raise SystemExit(3) if name == "thread" else OSError
 
     async def on_loop(run, name="task"):
         fail_first(name, run)

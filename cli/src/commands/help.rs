@@ -35,7 +35,10 @@ const GROUPS: [Group; 8] = [
         commands: &["append", "journal", "journals"],
     },
     Group { heading: "Elect a leader", commands: &["lead", "leader", "elections"] },
-    Group { heading: "Manage members", commands: &["agent", "retire", "ban", "unban", "bans"] },
+    Group {
+        heading: "Manage members",
+        commands: &["agent", "drain", "undrain", "retire", "ban", "unban", "bans"],
+    },
     Group {
         heading: "Set up",
         commands: &["settings", "state", "keygen", "completions", "man", "help"],

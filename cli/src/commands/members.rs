@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use clap::Args;
 use clap::builder::PossibleValuesParser;
-use cluster_gossip::{Accusation, Member, MemberStatus, Node};
+use cluster_gossip::{Accusation, DrainState, Member, MemberStatus, Node};
 use serde_json::json;
 
 use crate::failure::{Failure, Outcome};
@@ -13,7 +13,7 @@ use crate::options::Options;
 use crate::output::directory::{Directory, nobody};
 use crate::output::text::fits;
 use crate::output::versions::{self, Versions};
-use crate::output::{Output, accusation_json, member_json, time};
+use crate::output::{Output, accusation_json, drains, member_json, time};
 use crate::session::access::observer;
 
 /// The statuses that a member can have.
@@ -98,6 +98,8 @@ pub struct Listed {
     pub rtt: Option<Duration>,
     /// The library version, if the member has published it.
     pub version: Option<String>,
+    /// How far it has followed a drain that names it.
+    pub drain: Option<DrainState>,
     pub json: serde_json::Value,
 }
 
@@ -113,9 +115,10 @@ impl Listed {
             tags: BTreeMap::new(),
             rtt: None,
             version: None,
+            drain: None,
             json: json!({
                 "id": id, "name": "", "status": status.word(), "since": null, "address": "",
-                "tags": {}, "version": null,
+                "tags": {}, "version": null, "drain": null,
             }),
         }
     }
@@ -141,6 +144,7 @@ impl From<&Member> for Listed {
             tags: member.tags().clone(),
             rtt: member.rtt(),
             version: None,
+            drain: None,
             json: member_json(member),
         }
     }
@@ -158,6 +162,7 @@ impl From<Accusation> for Listed {
             tags: accused.tags,
             rtt: None,
             version: None,
+            drain: None,
         }
     }
 }
@@ -170,7 +175,16 @@ pub fn list(node: &Node) -> cluster_gossip::Result<Vec<Listed>> {
     let dead = node.accusations()?.into_iter().filter(|dead| !ids.contains(dead.member.as_str()));
     let mut rows: Vec<_> = members.iter().map(Listed::from).chain(dead.map(Listed::from)).collect();
     let mut versions = Versions::read(node)?;
+    let all_drains = node.drains()?;
+    let drained =
+        all_drains.iter().flat_map(|it| it.members.iter().map(move |of| (&of.0, (it, of.1))));
+    let drained = BTreeMap::from_iter(drained);
     for row in &mut rows {
+        row.json["drain"] = serde_json::Value::Null;
+        if let Some((drain, state)) = drained.get(&row.id) {
+            (row.drain, row.json["drain"]) = (Some(*state), drains::json(drain));
+            row.json["drain"]["state"] = state.word().into();
+        }
         row.version = versions.take(&row.id);
         row.json["version"] = json!(row.version);
     }
@@ -194,20 +208,29 @@ pub fn order(text: &str) -> Vec<u8> {
 pub fn members(options: &Options, out: &mut Output, filter: &MemberFilter) -> Outcome {
     let node = observer(&options.access)?;
     versions::await_newcomers(&node)?;
-    let rows = filter.apply(&Directory::read(&node)?, list(&node)?)?;
+    let directory = Directory::read(&node)?;
+    let rows = filter.apply(&directory, list(&node)?)?;
     let is_missing = rows.is_empty() && filter.narrows();
     if out.is_json() {
         out.json(&rows.into_iter().map(|row| row.json).collect())?;
     } else if !is_missing {
         let cells = |row: Listed| {
             let tags: Vec<_> = row.tags.iter().map(|(tag, text)| format!("{tag}={text}")).collect();
-            let status = row.status.word().to_owned();
+            let status = match row.drain.filter(|state| *state != DrainState::Active) {
+                Some(state) => format!("{},{}", row.status.word(), state.word()),
+                None => row.status.word().to_owned(),
+            };
             let since = row.since.map(time).unwrap_or_default();
             let version = row.version.unwrap_or_else(|| "-".to_owned());
             [row.name, status, since, row.address, row.id, version, tags.join(" ")]
         };
         let rows: Vec<_> = rows.into_iter().map(cells).collect();
         out.table(["NAME", "STATUS", "SINCE", "ADDRESS", "ID", "VERSION", "TAGS"], &rows)?;
+        // Also those of hosts that are down, which have no row.
+        let lines = Vec::from_iter(node.drains()?.iter().map(|it| drains::text(&directory, it)));
+        if !lines.is_empty() && !filter.narrows() {
+            out.line(&format!("\n{}", lines.join("\n")))?;
+        }
     }
     if is_missing {
         let text = "no member matches the filters; `members --all` lists all members";

@@ -9,6 +9,7 @@ pub mod change;
 pub mod check;
 mod common;
 pub mod completions;
+pub mod drain;
 pub mod help;
 pub mod journals;
 pub mod keygen;
@@ -20,6 +21,7 @@ pub mod members;
 pub mod messages;
 pub mod owners;
 pub mod retire;
+pub mod schedules;
 pub mod serve;
 pub mod services;
 pub mod settings;
@@ -85,11 +87,8 @@ pub enum Command {
         /// List only this service.
         name: Option<String>,
     },
-    /// List schedules, with their next run, last success and last failure.
-    Schedules {
-        /// List only this schedule.
-        name: Option<String>,
-    },
+    /// List schedules and their runs. Run, pause or resume a schedule.
+    Schedules(schedules::Schedules),
     /// Print entries or shared values.
     Get(Get),
     /// Print entries, then stream entry changes and membership events.
@@ -189,6 +188,17 @@ pub enum Command {
     /// `lead` campaigns again. When the program exits on its own, `lead` resigns and exits with the
     /// same status. Signals are forwarded to the program.
     Lead(Job),
+    /// Take a host or a member out of service, while it keeps running and voting.
+    ///
+    /// Its members withdraw their endpoints, and hand over their jobs and keys. A scheduled run in
+    /// progress continues. Succeeds once all of them have finished. The drain survives a restart,
+    /// unless its target is a random id. `members` lists the drains.
+    Drain(drain::NewDrain),
+    /// End a drain.
+    Undrain {
+        /// The host or member that was drained.
+        target: String,
+    },
     /// Ban a member, temporarily or until the ban is lifted.
     Ban(NewBan),
     /// Lift a member's ban.
@@ -234,7 +244,8 @@ impl Command {
         use Command::*;
         matches!(self, Set(_) | Share(_) | Unshare { .. } | Restore(_) | Append(_))
             || matches!(self, Send(_) | Request(_) | Listen(_) | Lead(_) | Agent(_))
-            || matches!(self, Ban(_) | Unban(_) | Retire(_))
+            || matches!(self, Ban(_) | Unban(_) | Retire(_) | Drain(_) | Undrain { .. })
+            || matches!(self, Schedules(args) if args.action.is_some())
     }
 }
 

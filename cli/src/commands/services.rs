@@ -1,11 +1,8 @@
-//! `services` and `schedules`: list what the applications have registered, and its health.
-
-use cluster_gossip::ScheduleStatus;
+//! `services`: lists the endpoints that the applications have registered, and their health.
 
 use crate::failure::{Failure, Outcome};
 use crate::options::Options;
 use crate::output::directory::Directory;
-use crate::output::schedules::{self, relative};
 use crate::output::{Output, services, time};
 use crate::session::access::observer;
 
@@ -36,32 +33,7 @@ pub fn services(options: &Options, out: &mut Output, only: Option<&str>) -> Outc
     if all.is_empty() { Err(not_found("service", only)) } else { Ok(()) }
 }
 
-/// Lists all schedules, or the schedule `only`.
-pub fn schedules(options: &Options, out: &mut Output, only: Option<&str>) -> Outcome {
-    let node = observer(&options.access)?;
-    let (mut all, directory) = (node.schedules()?, Directory::read(&node)?);
-    all.retain(|schedule| only.is_none_or(|only| only == schedule.name));
-    if out.is_json() {
-        out.json(&all.iter().map(|schedule| schedules::json(&directory, schedule)).collect())?;
-    } else if !all.is_empty() {
-        let row = |schedule: &ScheduleStatus| {
-            let failure = schedule.last_failure.as_ref();
-            [
-                schedule.name.clone(),
-                format!("{} ({})", schedule.expression, schedule.timezone),
-                schedules::status(schedule).to_owned(),
-                schedules::next_run(schedule).map_or("-".into(), relative),
-                schedule.last_success.map_or("-".into(), relative),
-                failure.map_or("-".into(), |(at, error)| format!("{}: {error}", relative(*at))),
-            ]
-        };
-        let head = ["SCHEDULE", "EXPRESSION", "STATUS", "NEXT RUN", "LAST SUCCESS", "LAST FAILURE"];
-        out.table(head, &all.iter().map(row).collect::<Vec<_>>())?;
-    }
-    if all.is_empty() { Err(not_found("schedule", only)) } else { Ok(()) }
-}
-
-fn not_found(noun: &str, name: Option<&str>) -> Failure {
+pub(super) fn not_found(noun: &str, name: Option<&str>) -> Failure {
     Failure::NotFound(match name {
         Some(name) => format!("there is no {noun} {name:?}"),
         None => format!("no {noun}s found"),

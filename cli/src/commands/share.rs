@@ -119,7 +119,7 @@ pub fn unshare(options: &Options, out: &mut Output, key: &str, saving: Saving) -
 
 /// Makes a change as a member, and leaves when the others will keep it. Returns whether the
 /// change is on a disk, or `None` if `write` has changed nothing.
-fn publish(
+pub(super) fn publish(
     access: &Access,
     witness: &Node,
     key: &str,

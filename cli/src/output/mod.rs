@@ -3,6 +3,7 @@
 //! handle standard error, the progress bar and the terminal. Nothing here opens a node.
 
 pub mod directory;
+pub mod drains;
 pub mod elections;
 pub mod events;
 pub mod progress;

@@ -258,3 +258,17 @@ fn wrong_arguments_are_refused_before_anything_runs() {
         assert!(status == 2 && why.contains(text), "{args}: {why}");
     }
 }
+
+#[test]
+fn drain_stops_the_program_gracefully_and_undrain_starts_it_again() {
+    let site = Site::new("cli-lead-drain");
+    let script = format!("trap 'sleep 0.5; echo done >stopped; exit' TERM; {NOTES_ITSELF}");
+    let _lead = site.lead("only", "--quorum 0", &script);
+    until("the program runs", || site.all_runs().len() == 1);
+    let drained = run(&["-a", &site.seed, "--timeout", "60", "drain", "only"]);
+    let notes = String::from_utf8_lossy(&drained.stderr);
+    assert!(drained.status.success() && notes.contains("runs nowhere"), "{notes}");
+    assert!(site.read("stopped") == "done\n" && site.all_runs()[0].is_gone());
+    text(&["-a", &site.seed, "undrain", "only"]);
+    until("the program runs again", || site.all_runs().len() == 2);
+}

@@ -14,15 +14,13 @@ import (
 	cg "github.com/cluster-gossip/cluster-gossip/bindings/go"
 )
 
-func report(node *cg.Node, path string, term uint64) error {
-	if paused, err := cg.SharedValue(node, "reports/paused", false); paused || err != nil {
-		return err
-	}
+func report(path string, run cg.Run) error {
 	file, err := os.OpenFile(path, os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o644)
 	if err != nil {
 		return err
 	}
-	_, err = fmt.Fprintln(file, "report in term", term)
+	_, err = fmt.Fprintln(file, "report from", run.Since.Unix(), "to", run.Slot.Unix(),
+		"in term", run.Term)
 	return errors.Join(err, file.Close())
 }
 
@@ -33,7 +31,7 @@ func serve(ctx context.Context, path string) error {
 	}
 	defer node.Close() // Waits for a running report.
 	_, err = node.Schedule("reports", time.Second, func(_ context.Context, run cg.Run) error {
-		return report(node, path, run.Term)
+		return report(path, run)
 	})
 	if err == nil {
 		<-ctx.Done()

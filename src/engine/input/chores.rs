@@ -65,6 +65,7 @@ impl Engine {
 
     fn do_chores_of_member(&mut self) {
         self.review_hosts(false);
+        self.review_drain();
         let cx = &mut self.cx;
         seal_following::publish(cx);
         if let Some(own) = self.version.take_if(|_| version::is_due(cx)) {

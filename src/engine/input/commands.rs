@@ -71,11 +71,11 @@ impl Engine {
         }
     }
 
-    /// The tags of the settings. A leaving node does not take its keys back, and the tags of a
-    /// departure are final.
-    fn tags_to_publish(&self) -> Tags {
+    /// The tags of the settings. A drained or leaving node does not take its keys back, and the
+    /// tags of a departure are final.
+    pub(super) fn tags_to_publish(&self) -> Tags {
         let tags = self.cx.settings.published_tags();
-        if self.lifecycle.is_running() {
+        if self.lifecycle.is_running() && !self.cx.store.is_drained() {
             return tags;
         }
         let without_keys = with_tag(&tags, WEIGHT_TAG, "0").filter(|_| self.cx.is_staying());

@@ -10,6 +10,7 @@
 
 mod chores;
 pub(in crate::engine) mod commands;
+mod drains;
 pub(in crate::engine) mod driver;
 mod elections;
 pub(in crate::engine) mod housekeeping;

@@ -8,6 +8,7 @@ use crate::model::metric::{Place, Reading};
 use crate::runtime::api::prometheus::Series;
 use crate::runtime::host::clock;
 use crate::store::Store;
+use crate::store::drains::{DrainState, DrainStatus};
 use crate::store::leaders::schedule::ScheduleStatus;
 use crate::store::services::ServiceEndpoint;
 
@@ -17,6 +18,7 @@ use crate::store::services::ServiceEndpoint;
 pub(super) struct AppMetrics {
     pub services: Vec<(String, Vec<ServiceEndpoint>)>,
     schedules: Vec<ScheduleStatus>,
+    drains: Vec<DrainStatus>,
 }
 
 fn seconds(time: Option<SystemTime>) -> f64 {
@@ -26,13 +28,17 @@ fn seconds(time: Option<SystemTime>) -> f64 {
 /// The name, help and value of a family that has one series per schedule.
 type ScheduleFamily = (&'static str, &'static str, fn(&ScheduleStatus) -> f64);
 
-const SCHEDULE_FAMILIES: [ScheduleFamily; 6] = [
+const SCHEDULE_FAMILIES: [ScheduleFamily; 8] = [
     ("schedule_members", "Members that register the schedule", |it| it.members.len() as f64),
     ("schedule_failing", "1 if no run has succeeded since the last failure", |it| {
         it.is_failing.into()
     }),
     ("schedule_overdue", "1 if a slot has been waiting for more than a minute", |it| {
         it.is_overdue.into()
+    }),
+    ("schedule_paused", "1 if an operator has paused the schedule", |it| it.pause.is_some().into()),
+    ("schedule_expressions", "Different timetables that the members register", |it| {
+        it.variants.len() as f64
     }),
     ("schedule_next_run_timestamp_seconds", "The next slot to start", |it| seconds(it.next_run)),
     ("schedule_last_success_timestamp_seconds", "When a run last succeeded, or 0", |it| {
@@ -50,11 +56,12 @@ impl AppMetrics {
         AppMetrics {
             services: store.own_service_names().into_iter().map(with_endpoints).collect(),
             schedules: store.schedules((now, clock::wall_ms()), BTreeSet::new()),
+            drains: store.drains(now),
         }
     }
 
     /// Totals for the flat lists, which have no labels.
-    pub(super) fn readings(&self) -> [Reading; 3] {
+    pub(super) fn readings(&self) -> [Reading; 5] {
         let count =
             |is: fn(&ScheduleStatus) -> bool| self.schedules.iter().filter(|it| is(it)).count();
         let endpoints = self.services.iter().flat_map(|(_, endpoints)| endpoints);
@@ -69,6 +76,8 @@ impl AppMetrics {
             ),
             ("schedules_failing", "Schedules whose last run has failed", count(|it| it.is_failing)),
             ("schedules_overdue", "Schedules whose run is overdue", count(|it| it.is_overdue)),
+            ("schedules_paused", "Schedules that are paused", count(|it| it.pause.is_some())),
+            ("drains", "Drains that are in force", self.drains.len()),
         ]
         .map(|(name, help, value)| Reading::gauge(name, help, value as u64).placed(Place::FlatOnly))
     }
@@ -88,6 +97,11 @@ impl AppMetrics {
             let series = |it: &ScheduleStatus| Series::gauge(name, help, value(it));
             all.extend(self.schedules.iter().map(|it| series(it).with("schedule", &it.name)));
         }
+        all.extend(self.drains.iter().map(|drain| {
+            let drained = drain.members.iter().filter(|it| it.1 == DrainState::Drained).count();
+            let help = "Members that a drain has taken out of service";
+            Series::gauge("drained_members", help, drained as f64).with("target", &drain.target)
+        }));
         all
     }
 }

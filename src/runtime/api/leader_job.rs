@@ -23,8 +23,8 @@ use crate::store::leaders::Seat;
 #[derive(Debug)]
 #[must_use]
 pub struct LeaderJob {
-    candidate: Candidate,
-    seat: Arc<Seat>,
+    pub(super) candidate: Candidate,
+    pub(super) seat: Arc<Seat>,
 }
 
 /// Leader jobs.
@@ -172,9 +172,24 @@ impl LeaderJob {
         }
     }
 
+    /// For `cluster-gossip lead`, which stops its program gracefully: a drain does not end a term
+    /// whose work is running. The work must return when [`Lead::is_drained`] is true.
+    #[doc(hidden)]
+    pub fn outlast_drain(&self) {
+        self.seat.outlast_drain();
+    }
+
     /// Ends the candidacy, but lets the lease run out, because the work may still be running.
     pub fn abandon(self) {
         self.candidate.node.resign(&self.seat, true);
+    }
+}
+
+impl Lead<'_> {
+    /// Whether an operator has drained this node.
+    #[doc(hidden)]
+    pub fn is_drained(&self) -> bool {
+        self.candidate.node.store().is_ok_and(|store| store.is_drained())
     }
 }
 

@@ -14,6 +14,7 @@ pub(in crate::runtime) mod consensus;
 mod convert;
 pub(in crate::runtime) mod delivery;
 mod display;
+mod drains;
 pub(in crate::runtime) mod entry;
 pub(in crate::runtime) mod event;
 pub(in crate::runtime) mod filter;

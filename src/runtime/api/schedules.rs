@@ -3,21 +3,23 @@
 use std::fmt::Display;
 use std::sync::Arc;
 use std::thread::JoinHandle;
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::time::{Duration, SystemTime};
 
 use jiff::tz::{TimeZone, TimeZoneDatabase};
 
 use crate::error::{Error, Result, Status, shown};
 use crate::model::keys::{SCHEDULE_PREFIX, check_name};
-use crate::model::{JobOptions, Timetable};
+use crate::model::{Timetable, system_time};
 use crate::runtime::api::background;
 use crate::runtime::api::leader::Lead;
 use crate::runtime::api::leader_job::LeaderJob;
 use crate::runtime::api::node::{Node, next_subscription};
+use crate::runtime::api::value::Value;
 use crate::runtime::api::watch::Watch;
 use crate::runtime::host::clock;
 use crate::store::leaders::Seat;
 use crate::store::leaders::schedule::{Schedule, ScheduleStatus};
+use crate::wire::order::Order;
 
 /// The optional arguments of [`Node::schedule`].
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -60,6 +62,8 @@ pub struct Run<'a> {
     /// The time for which the run was scheduled. A repeated run has the same slot, so use it as an
     /// idempotency key.
     pub slot: SystemTime,
+    /// The last successful slot. Missed slots become one run, so cover the time from here to `slot`.
+    pub since: SystemTime,
     /// The lease: its term is a fencing token, and its end tells the run to stop.
     pub lead: Lead<'a>,
 }
@@ -71,6 +75,17 @@ pub struct Run<'a> {
 pub struct ScheduledJob {
     job: Arc<LeaderJob>,
     thread: JoinHandle<()>,
+}
+
+impl ScheduledJob {
+    /// Requests one extra run on the schedule's leader, even during a pause, and returns its slot.
+    /// It does not wait for the run. The run is not retried, and does not advance the schedule.
+    ///
+    /// # Errors
+    /// `Limit`: 16 requested runs have not finished. Those of [`Node::share`].
+    pub fn run_now(&self) -> Result<SystemTime> {
+        self.job.candidate.node.request_run(&self.job.seat).map(system_time)
+    }
 }
 
 impl Drop for ScheduledJob {
@@ -87,14 +102,15 @@ impl Node {
     /// Runs `work` on one node of the cluster at each time that `expression` names: an interval
     /// such as `30s`, or a cron expression such as `0 3 * * *`.
     ///
-    /// Each slot runs at least once. A run that fails or panics is retried, and missed slots become
-    /// one run. At shutdown no run starts, and a running slot continues.
+    /// A run that fails or panics is retried. Missed slots become one run, which must cover the
+    /// time from [`Run::since`] to [`Run::slot`]. At shutdown no run starts, and a running slot
+    /// continues.
     ///
     /// ```no_run
     /// # use cluster_gossip::{Error, Node, ScheduleOptions};
     /// let node = Node::join("shop")?;
     /// let _invoices = node.schedule("invoices", "0 3 * * *", ScheduleOptions::new(), |run| {
-    ///     println!("sending the invoices of {:?}", run.slot);
+    ///     println!("sending the invoices from {:?} to {:?}", run.since, run.slot);
     ///     Ok::<(), Error>(())
     /// })?;
     /// # Ok::<(), Error>(())
@@ -143,6 +159,25 @@ impl Node {
         Ok(store.schedules((now, clock::wall_ms()), store.names_under(now, SCHEDULE_PREFIX)))
     }
 
+    /// The key and the value of a shared value that requests a run. For the CLI.
+    #[doc(hidden)]
+    pub fn draft_run_request(&self, name: &str, by: &str) -> Result<(String, Order)> {
+        self.store()?.draft_run_request((clock::now(), clock::wall_ms()), name, by)
+    }
+
+    /// Requests a run of a seat's schedule, and returns its slot.
+    pub(crate) fn request_run(&self, seat: &Seat) -> Result<i64> {
+        let store = self.store()?;
+        store.check_writable()?;
+        if !seat.is_active_schedule() {
+            let text = format!("{} is not a schedule, or it was stopped", shown(&seat.name));
+            return Err(Error::new(Status::Closed, text));
+        }
+        let (key, order) = self.draft_run_request(&seat.name, &store.settings().name)?;
+        let slot = order.at;
+        self.share(&key, Value::Json(order.encode())).map(|_| slot)
+    }
+
     /// Starts to campaign for a schedule.
     pub(crate) fn watch_schedule(
         &self,
@@ -154,12 +189,12 @@ impl Node {
         check_name("schedule", name)?;
         let positive = |time: Duration| Some(time).filter(|time| !time.is_zero());
         let schedule = Schedule {
-            timetable: Timetable::parse(expression, time_zone(&options.timezone)?)?,
+            timetable: timetable(expression, &options.timezone)?,
             deadline: positive(options.deadline),
             registered: clock::wall_ms(),
         };
         let seat = Seat::for_schedule(id, name, schedule, positive(options.timeout));
-        let watch = self.watch_seat(seat, JobOptions::new().election)?;
+        let watch = self.watch_scheduled_seat(seat)?;
         let store = self.store()?;
         if store.is_stopping() {
             store.stop_job(watch.seat()?);
@@ -170,13 +205,29 @@ impl Node {
 
 impl<'a> Run<'a> {
     fn of(lead: Lead<'a>) -> Run<'a> {
-        let slot = lead.candidate.watch.seat().ok().and_then(|seat| seat.slot()).unwrap_or(0);
-        Run { slot: UNIX_EPOCH + Duration::from_millis(slot.unsigned_abs()), lead }
+        let seat = lead.candidate.watch.seat().ok();
+        let time = |read: fn(&Seat) -> Option<i64>| {
+            system_time(seat.and_then(|seat| read(seat)).unwrap_or(0))
+        };
+        Run { slot: time(Seat::slot), since: time(Seat::since), lead }
     }
 }
 
 fn failure(error: impl Display) -> Error {
     Error::new(Status::Failed, error.to_string())
+}
+
+fn timetable(expression: &str, zone: &str) -> Result<Timetable> {
+    let (prefix, expression) = Timetable::split_zone(expression);
+    if let Some(prefix) = prefix.filter(|it| !zone.is_empty() && !it.eq_ignore_ascii_case(zone)) {
+        let text = format!(
+            "the schedule names the time zone {}, but the time zone option is {}; give only one",
+            shown(prefix),
+            shown(zone)
+        );
+        return Err(Error::new(Status::InvalidArgument, text));
+    }
+    Timetable::parse(expression, time_zone(prefix.unwrap_or(zone))?)
 }
 
 /// Prefers the host's time zone database, which its package manager keeps up to date.

@@ -6,7 +6,7 @@ use std::time::Duration;
 use crate::engine::Outcome;
 use crate::error::{Error, Result, Status, shown};
 use crate::model::keys::key;
-use crate::model::{Holders, LeaderOptions};
+use crate::model::{Holders, JobOptions, LeaderOptions};
 use crate::runtime::api::goal;
 use crate::runtime::api::node::Node;
 use crate::runtime::api::value::check_encoded;
@@ -188,13 +188,37 @@ impl Node {
         Ok(Watch { id, condition: Condition::Leader(seat) })
     }
 
+    /// Starts to campaign for a schedule. It replaces a stopped job of the same name, as soon as
+    /// that job's work has returned.
+    pub(super) fn watch_scheduled_seat(&self, seat: Seat) -> Result<Watch> {
+        let (id, seat, shared) = (seat.id, Arc::new(seat), self.open_shared()?);
+        shared.with_engine(|engine, now| {
+            match shared.store.stopped_seat(&seat.name) {
+                Some(stopped) if stopped.queue_successor(&seat) => return Ok(()),
+                Some(stopped) => engine.resign(now, &stopped, &ended()),
+                None => {}
+            }
+            engine.stand((now, clock::clocks()), seat.clone(), JobOptions::new().election)
+        })??;
+        Ok(Watch { id, condition: Condition::Leader(seat) })
+    }
+
     /// Ends a candidacy. Releases its lease unless the work `may_run` on.
     pub(crate) fn resign(&self, seat: &Seat, may_run: bool) {
         // Fails if the node has failed or is closed. Its lease then runs out.
         let _ = self.shared().with_engine(|engine, now| {
             seat.set_abandoned(may_run);
             self.shared().store.interrupt_work(now, seat);
+            let store = &self.shared().store;
             engine.resign(now, seat, &ended());
+            // Also ends a seat that was still waiting for its predecessor.
+            store.end_seat(seat, &ended());
+            if let Some(next) = seat.take_successor()
+                && let Err(error) =
+                    engine.stand((now, clock::clocks()), next.clone(), JobOptions::new().election)
+            {
+                store.end_seat(&next, &error);
+            }
         });
     }
 

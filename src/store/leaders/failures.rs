@@ -123,14 +123,19 @@ impl Store {
         if failure == Failure::Scheduled {
             state.work.conclude(term, Outcome::Failed(one_line(&error, PUBLISHED_MAX)));
         }
-        let goes_on = state.work.retries() || failure == Failure::AfterTerm;
+        let goes_on =
+            state.work.retries() || matches!(failure, Failure::AfterTerm | Failure::WhileDrained);
+        let is_requested = state.work.latest_run.is_some_and(|run| run.is_requested);
         drop(state);
 
         let outcome = match failure {
             Failure::Retried(delay) => format!("failed, and is retried in {} s", delay.as_secs()),
+            Failure::Scheduled if is_requested => "failed in a requested run".to_owned(),
             Failure::Scheduled => "failed, and its slot is retried".to_owned(),
             Failure::AfterTerm => format!("failed after term {term} had ended"),
-            Failure::WhileStopping => "failed while it was stopping".to_owned(),
+            Failure::WhileStopping | Failure::WhileDrained => {
+                "failed while it was stopping".to_owned()
+            }
             Failure::OnlyTerm => "failed".to_owned(),
             Failure::Fatal => {
                 "failed without the retry option, so this node no longer runs the job".to_owned()
@@ -138,7 +143,7 @@ impl Store {
         };
         let text = format!("the work for {} {outcome}: {error}", shown(&seat.name));
         // A query that a shutdown aborts must not raise an alert in every rollout.
-        if failure == Failure::WhileStopping {
+        if matches!(failure, Failure::WhileStopping | Failure::WhileDrained) {
             self.log(Level::Warn, TARGET, || text.clone());
             return FailureReport { goes_on, text };
         }

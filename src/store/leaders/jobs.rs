@@ -105,6 +105,36 @@ impl Store {
         }
     }
 
+    /// The stopped seat that still holds the election `name`, unless another seat is waiting for it.
+    pub(crate) fn stopped_seat(&self, name: &str) -> Option<Arc<Seat>> {
+        self.all_seats().into_iter().find(|seat| {
+            let state = seat.state.lock();
+            let (is_stopped, successor) = (state.work.is_stopped, state.successor.clone());
+            drop(state);
+            seat.name == name && is_stopped && !successor.is_some_and(|it| it.is_active_schedule())
+        })
+    }
+
+    /// Makes all jobs hand over their terms and stop campaigning, or lets them campaign again.
+    pub(in crate::store) fn drain_seats(&self, is_drained: bool) {
+        for seat in self.all_seats() {
+            let mut state = seat.state.lock();
+            let (held, was_usable) = (state.term(), state.usable().is_some());
+            state.work.set_drained(is_drained, held);
+            let is_canceled = was_usable && state.usable().is_none();
+            drop(state);
+            if is_canceled {
+                self.report_seat(&seat, leadership::ENDED, "this node is drained");
+            }
+        }
+        self.on_intent_changed();
+    }
+
+    /// Whether this node holds a term, or work of an ended term is still running.
+    pub(in crate::store) fn has_busy_seats(&self) -> bool {
+        self.is_leader() || self.all_seats().iter().any(|seat| seat.is_working())
+    }
+
     /// Stops all jobs. Returns whether any work is still running that the node must wait for.
     pub(crate) fn stop_jobs(&self) -> bool {
         for seat in self.all_seats() {

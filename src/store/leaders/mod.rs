@@ -26,6 +26,7 @@ use crate::store::leaders::schedule::{Schedule, Scheduler};
 pub use crate::store::leaders::work::Intent;
 use crate::store::leaders::work::Work;
 use crate::store::members::MemberView;
+use crate::store::news::News;
 use crate::store::{SetRequest, Store};
 use crate::time::Time;
 use crate::wire::frame::COUNTER_LIMIT;
@@ -63,6 +64,8 @@ struct SeatState {
     pub tenure: Result<Option<Tenure>>,
     pub work: Work,
     has_led: bool,
+    /// A schedule of the same name that was registered during this seat's last run.
+    successor: Option<Arc<Seat>>,
 }
 
 impl SeatState {
@@ -107,7 +110,38 @@ impl Seat {
 
     /// The slot of the latest scheduled run, in milliseconds since the Unix epoch.
     pub fn slot(&self) -> Option<i64> {
-        self.state.lock().work.slot
+        self.state.lock().work.latest_run.map(|run| run.slot)
+    }
+
+    /// The last successful slot before that run.
+    pub fn since(&self) -> Option<i64> {
+        self.state.lock().work.latest_run.map(|run| run.since)
+    }
+
+    /// Whether this is a schedule that has not been stopped.
+    pub(crate) fn is_active_schedule(&self) -> bool {
+        let state = self.state.lock();
+        self.scheduler.is_some() && !state.work.is_stopped && state.tenure.is_ok()
+    }
+
+    /// Leaves it to the application to stop running work when the node is drained.
+    pub(crate) fn outlast_drain(&self) {
+        self.state.lock().work.outlasts_drain = true;
+    }
+
+    /// Lets `next` campaign as soon as this stopped seat has resigned. Returns false if that can
+    /// happen now, because no work is running.
+    pub(crate) fn queue_successor(&self, next: &Arc<Seat>) -> bool {
+        let mut state = self.state.lock();
+        let is_working = state.work.is_job_running();
+        state.successor = is_working.then(|| next.clone());
+        is_working
+    }
+
+    /// The seat that is waiting for this seat to resign, unless it was stopped meanwhile.
+    pub(crate) fn take_successor(&self) -> Option<Arc<Seat>> {
+        let successor = self.state.lock().successor.take();
+        successor.filter(|seat| seat.is_active_schedule())
     }
 
     pub(crate) fn is_working(&self) -> bool {
@@ -115,7 +149,7 @@ impl Seat {
     }
 
     fn with_work(id: u64, name: &str, work: Work) -> Seat {
-        let state = SeatState { tenure: Ok(None), work, has_led: false };
+        let state = SeatState { tenure: Ok(None), work, has_led: false, successor: None };
         Seat { id, name: name.to_owned(), state: Mutex::new(state), scheduler: None }
     }
 
@@ -335,7 +369,12 @@ impl Store {
         let is_stopping = self.awaits_jobs();
         let mut state = seat.state.lock();
         (state.work.lease, state.work.is_stopped) = (lease, state.work.is_stopped || is_stopping);
+        let held = state.term();
+        state.work.set_drained(self.is_drained(), held);
         drop(state);
+        if self.is_drained() {
+            self.news.add(News::CANDIDATES);
+        }
         self.job_failures.forget_ended(&seat.name);
         self.seats.lock().push(seat);
     }

@@ -12,6 +12,8 @@ use crate::time::Time;
 /// Time in which the application must start a run that is due. If it does not, it hangs.
 const START_TIMEOUT: Duration = Duration::from_secs(5);
 
+const DRAINED: &str = "it is drained";
+
 /// What the application needs from the election right now.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Intent {
@@ -38,18 +40,31 @@ pub(super) enum Failure {
     AfterTerm,
     /// The job was stopping anyway.
     WhileStopping,
+    /// A drain has canceled the work, and the job campaigns again when the drain ends.
+    WhileDrained,
     /// The caller wanted only one term, and gets the error.
     OnlyTerm,
     /// The failure ends a job that was meant to keep running.
     Fatal,
 }
 
+/// What the application is asked to run. Times are milliseconds since the Unix epoch.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Offer {
+    pub slot: i64,
+    /// The last successful slot.
+    pub since: i64,
+    /// An operator or a program has requested the run.
+    pub is_requested: bool,
+}
+
 /// A slot of a schedule, from when it is offered to the application until it is recorded.
 #[derive(Debug)]
 pub(super) struct Attempt {
     pub term: u64,
-    /// In milliseconds since the Unix epoch.
-    pub slot: i64,
+    pub offer: Offer,
+    /// The application has taken it.
+    pub has_started: bool,
     /// `None` while it runs, and if it was interrupted.
     pub outcome: Option<Outcome>,
 }
@@ -96,8 +111,13 @@ pub(super) struct Work {
     pub failed_term: u64,
     /// The job runs only when a slot is offered, and keeps its lease between the runs.
     pub is_scheduled: bool,
-    /// The slot of the latest run that the application has started.
-    pub slot: Option<i64>,
+    /// The latest run that the application has started.
+    pub latest_run: Option<Offer>,
+    /// A drain does not cancel running work, because the application stops that work itself.
+    pub outlasts_drain: bool,
+    is_drained: bool,
+    /// The last term that a drain has ended. It stays over, even if the drain ends first.
+    drained_term: Option<u64>,
     attempt: Option<Attempt>,
     running: Option<Running>,
     /// The last term whose job has returned.
@@ -115,6 +135,9 @@ impl Work {
 
     pub(super) fn intent(&mut self, now: Time, held: Option<u64>) -> Intent {
         let Some(term) = held else {
+            if self.is_drained {
+                return Intent::Abstain(DRAINED);
+            }
             if self.history.is_backing_off() {
                 return Intent::Abstain("its job has failed, and is waiting to be retried");
             }
@@ -130,6 +153,10 @@ impl Work {
         };
         let is_in_use = self.running_term() == held;
         if !is_in_use {
+            // A candidate may work without having taken its term, so its lease must run out.
+            if self.is_candidate && self.is_drained_in(term) {
+                return Intent::Abstain(DRAINED);
+            }
             if !self.may_use(term) {
                 return Intent::Release;
             }
@@ -188,8 +215,8 @@ impl Work {
         self.may_use(term) && self.attempt.is_none() && self.running.is_none()
     }
 
-    pub(super) fn offer(&mut self, now: Time, term: u64, slot: i64) {
-        self.attempt = Some(Attempt { term, slot, outcome: None });
+    pub(super) fn offer(&mut self, now: Time, term: u64, offer: Offer) {
+        self.attempt = Some(Attempt { term, offer, has_started: false, outcome: None });
         self.progress = Some((term, now));
     }
 
@@ -216,12 +243,31 @@ impl Work {
     pub(super) fn may_continue(&self, term: u64) -> bool {
         match self.is_scheduled {
             true => self.running_term() == Some(term) && self.stalled != Some(term),
+            // A single term cannot be handed over, so a drain waits for its work.
+            false
+                if self.running_term() == Some(term) && (self.outlasts_drain || self.is_once()) =>
+            {
+                self.is_usable(term)
+            }
             false => self.may_use(term),
         }
     }
 
+    pub(super) fn set_drained(&mut self, is_drained: bool, held: Option<u64>) {
+        self.is_drained = is_drained;
+        self.drained_term = held.filter(|_| is_drained).or(self.drained_term);
+    }
+
+    fn is_drained_in(&self, term: u64) -> bool {
+        self.is_drained || self.drained_term == Some(term)
+    }
+
     /// Whether the application may work in a term that the engine holds.
     pub(super) fn may_use(&self, term: u64) -> bool {
+        self.is_usable(term) && !self.is_drained_in(term)
+    }
+
+    fn is_usable(&self, term: u64) -> bool {
         !self.is_over() && self.finished != Some(term) && self.stalled != Some(term)
     }
 
@@ -265,7 +311,8 @@ impl Work {
         });
         self.is_leaver = false;
         self.progress = Some((term, now));
-        self.slot = self.attempt.as_ref().map(|attempt| attempt.slot);
+        self.attempt.iter_mut().for_each(|attempt| attempt.has_started = true);
+        self.latest_run = self.attempt.as_ref().map(|attempt| attempt.offer);
     }
 
     pub(super) fn report_progress(&mut self, now: Time, term: u64) {
@@ -288,6 +335,8 @@ impl Work {
             Failure::WhileStopping
         } else if self.is_candidate || self.job.once {
             Failure::OnlyTerm
+        } else if is_lost && self.running_term().is_some_and(|term| self.is_drained_in(term)) {
+            Failure::WhileDrained
         } else if self.retries() && !self.is_scheduled {
             self.failed_term = self.running_term().unwrap_or(self.failed_term);
             Failure::Retried(self.history.back_off(now, run_time))
@@ -395,7 +444,7 @@ mod tests {
         for (slot, is_stopped) in [(1, false), (2, true)] {
             assert_eq!(work.intent(at(0), Some(7)), LEAD);
             assert!(work.is_idle(7) && !work.may_start(7));
-            work.offer(at(0), 7, slot);
+            work.offer(at(0), 7, Offer { slot, ..Offer::default() });
             assert!(work.may_start(7));
             work.start(at(0), 7);
             work.is_stopped = is_stopped;
@@ -410,7 +459,7 @@ mod tests {
     #[test]
     fn scheduled_run_that_returns_after_its_term_is_not_a_success() {
         let mut work = scheduled(JobOptions::new());
-        work.offer(at(0), 7, 1);
+        work.offer(at(0), 7, Offer::default());
         work.start(at(0), 7);
         work.record_return(at(1), None);
         work.finish();
@@ -421,7 +470,7 @@ mod tests {
     fn schedule_loses_its_lease_if_a_run_does_not_start_or_end_in_time() {
         for (starts, limit) in [(false, at(5000)), (true, at(60_000))] {
             let mut work = scheduled(JobOptions::new().watchdog(60 * SECOND));
-            work.offer(at(0), 7, 1);
+            work.offer(at(0), 7, Offer::default());
             if starts {
                 work.start(at(0), 7);
                 work.report_progress(at(1000), 7);
@@ -431,6 +480,35 @@ mod tests {
             assert!(matches!(outcome(&mut work, None), Some(Outcome::Stalled(_))));
             assert!(matches!(work.intent(limit, None), Intent::Abstain(_)));
         }
+    }
+
+    #[test]
+    fn drain_cancels_a_job_for_the_rest_of_its_term_and_its_error_is_excused() {
+        let mut work = Work::new(JobOptions::new().no_retry());
+        work.start(at(0), 7);
+        work.set_drained(true, Some(7));
+        assert_eq!(work.intent(at(0), Some(7)), LEAD);
+        work.set_drained(false, Some(7));
+        assert!(!work.may_continue(7));
+        assert_eq!(work.fail(at(0), true), Failure::WhileDrained);
+        work.finish();
+        assert_eq!(work.intent(at(0), Some(7)), Intent::Release);
+        assert_eq!(work.intent(at(0), None), LEAD);
+    }
+
+    #[test]
+    fn drain_waits_for_a_run_and_a_try_acquire_and_releases_no_lease_of_a_candidate() {
+        for mut work in [scheduled(JobOptions::new()), Work::new(JobOptions::new().once())] {
+            work.start(at(0), 7);
+            work.set_drained(true, Some(7));
+            assert!(work.may_continue(7));
+            work.finish();
+            assert_eq!(work.intent(at(0), Some(7)), Intent::Release);
+            assert_eq!(work.intent(at(0), None), Intent::Abstain(DRAINED));
+        }
+        let mut work = Work { is_candidate: true, ..Work::new(JobOptions::new()) };
+        work.set_drained(true, Some(7));
+        assert_eq!(work.intent(at(0), Some(7)), Intent::Abstain(DRAINED));
     }
 
     #[test]

@@ -17,6 +17,7 @@ use crate::lock::Mutex;
 use crate::model::event::Level;
 use crate::model::keys::{SERVICE_PREFIX, SERVICE_STATE_PREFIX, check_name};
 use crate::model::{EndpointState, ServiceAddress};
+use crate::store::drains::drain_text;
 use crate::store::redaction::error_text;
 use crate::store::{SetRequest, Store};
 use crate::time::Time;
@@ -197,6 +198,13 @@ impl Store {
     fn publish_endpoint(&self, now: Time, of: &Registration, state: &mut State) -> Result<()> {
         let (health, reason) = match state.withdrawal {
             Some(_) => (EndpointState::Stopping, "its application is shutting down".to_owned()),
+            None if let Some(drain) = self.own_drain(now) => {
+                (EndpointState::Drained, format!("it is {}", drain_text(&drain)))
+            }
+            // A member that restarts on a drained host learns of the drain when it syncs.
+            None if self.is_starting() => {
+                (EndpointState::Starting, "its node has not synced with the cluster yet".to_owned())
+            }
             None => state.health.state(now),
         };
         let current = (health, of.address.published(self.own_ip()), reason);

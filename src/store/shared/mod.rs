@@ -27,7 +27,7 @@ use crate::error::{Error, Result, Status, shown};
 use crate::lock::{Mutex, RwLock};
 use crate::model::MemberStatus;
 use crate::model::event::Level;
-use crate::model::keys::{check_shared, shared_key};
+use crate::model::keys::{SCHEDULE_ORDER_PREFIX, check_shared, shared_key};
 use crate::store::entries::entry::{Entry, EntryHead, EntryView, Origin};
 use crate::store::entries::writer::check_request;
 use crate::store::news::News;
@@ -108,6 +108,9 @@ impl Store {
     pub(super) fn note_shared(&self, key: &str) {
         self.shared.changes.lock().keys.insert(key.into());
         self.news.add(News::SHARED);
+        if key.starts_with(SCHEDULE_ORDER_PREFIX) {
+            self.news.add(News::CANDIDATES);
+        }
     }
 
     /// The shared value under a key, or those under all keys with a prefix, ordered by key.

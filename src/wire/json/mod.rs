@@ -6,8 +6,10 @@
 //! `Value` make the types in `assert_eq!(bytes, [])` ambiguous.
 
 mod normal;
+mod object;
 mod syntax;
 
 pub use normal::{Item, items, normal, quoted};
+pub(super) use object::Object;
 pub use syntax::check;
 pub(super) use syntax::valid_events;

@@ -1001,6 +1001,27 @@ namespace ClusterGossip.Interop
         }
 
         /// <summary>
+        /// Reads the last successful slot before that run, in milliseconds since the Unix epoch.
+        /// </summary>
+        internal static long gossip_term_since(ulong job)
+        {
+            int status = TryCalls.gossip_term_since(job, out long sinceMs);
+            Errors.Check(status);
+            return sinceMs;
+        }
+
+        /// <summary>
+        /// Requests one extra run of a schedule, even during a pause, and returns its slot, which
+        /// is the current time.
+        /// </summary>
+        internal static long gossip_schedule_run_now(ulong job)
+        {
+            int status = TryCalls.gossip_schedule_run_now(job, out long slotMs);
+            Errors.Check(status);
+            return slotMs;
+        }
+
+        /// <summary>
         /// Publishes an endpoint under a service name of 1 to 200 bytes, for as long as it is
         /// healthy.
         /// </summary>
@@ -2765,6 +2786,26 @@ namespace ClusterGossip.Interop
             long slotMsRaw = default;
             int status;
             status = Native.gossip_term_slot(job, &slotMsRaw);
+            slotMs = slotMsRaw;
+            return status;
+        }
+
+        [MethodImpl(MethodImplOptions.NoInlining)]
+        internal static int gossip_term_since(ulong job, out long sinceMs)
+        {
+            long sinceMsRaw = default;
+            int status;
+            status = Native.gossip_term_since(job, &sinceMsRaw);
+            sinceMs = sinceMsRaw;
+            return status;
+        }
+
+        [MethodImpl(MethodImplOptions.NoInlining)]
+        internal static int gossip_schedule_run_now(ulong job, out long slotMs)
+        {
+            long slotMsRaw = default;
+            int status;
+            status = Native.gossip_schedule_run_now(job, &slotMsRaw);
             slotMs = slotMsRaw;
             return status;
         }

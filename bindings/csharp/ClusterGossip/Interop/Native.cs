@@ -1442,6 +1442,19 @@ namespace ClusterGossip.Interop
         internal static extern int gossip_term_slot(ulong job, long* slotMs);
 
         /// <summary>
+        /// Reads the last successful slot before that run, in milliseconds since the Unix epoch.
+        /// </summary>
+        [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
+        internal static extern int gossip_term_since(ulong job, long* sinceMs);
+
+        /// <summary>
+        /// Requests one extra run of a schedule, even during a pause, and returns its slot, which
+        /// is the current time.
+        /// </summary>
+        [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
+        internal static extern int gossip_schedule_run_now(ulong job, long* slotMs);
+
+        /// <summary>
         /// Publishes an endpoint under a service name of 1 to 200 bytes, for as long as it is
         /// healthy.
         /// </summary>

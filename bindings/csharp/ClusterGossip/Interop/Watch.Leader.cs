@@ -17,6 +17,10 @@ namespace ClusterGossip.Interop
         internal DateTimeOffset Slot =>
             DateTimeOffset.FromUnixTimeMilliseconds(Calls.gossip_term_slot(handle.Id));
 
+        /// <summary>The last successful slot before that run.</summary>
+        internal DateTimeOffset Since =>
+            DateTimeOffset.FromUnixTimeMilliseconds(Calls.gossip_term_since(handle.Id));
+
         /// <summary>Stands as a candidate.</summary>
         internal static Watch Leader(Node node, string name, int quorum, TimeSpan? lease) =>
             new Watch(node, Calls.gossip_watch_leader(node, name, quorum, lease))
@@ -37,6 +41,10 @@ namespace ClusterGossip.Interop
 
         /// <summary>Ends a job without waiting. Does nothing if it has ended.</summary>
         internal void Stop() => _ = Native.gossip_job_stop(handle.Id);
+
+        /// <summary>Requests a run of a schedule, and returns its slot.</summary>
+        internal DateTimeOffset RunNow() =>
+            DateTimeOffset.FromUnixTimeMilliseconds(Calls.gossip_schedule_run_now(handle.Id));
 
         internal void ReportDone() => _ = Native.gossip_term_done(handle.Id, Term);
 

@@ -177,6 +177,8 @@ export declare namespace gossip_stop_jobs {
 }
 export declare function gossip_watch_schedule(node: number, name: string, expression: string, timezone: string, runTimeoutMs: number, deadlineMs: number): number;
 export declare function gossip_term_slot(job: number): number;
+export declare function gossip_term_since(job: number): number;
+export declare function gossip_schedule_run_now(job: number): number;
 export declare function gossip_service_register(node: number, name: string, endpoint: string, flags: number | bigint): number;
 export declare function gossip_service_report(service: number, error: string | Uint8Array): void;
 export declare function gossip_service_withdraw(service: number): void;

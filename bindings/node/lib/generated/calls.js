@@ -145,6 +145,8 @@ exports.gossip_job_stop = gossip_job_stop;
 exports.gossip_stop_jobs = gossip_stop_jobs;
 exports.gossip_watch_schedule = gossip_watch_schedule;
 exports.gossip_term_slot = gossip_term_slot;
+exports.gossip_term_since = gossip_term_since;
+exports.gossip_schedule_run_now = gossip_schedule_run_now;
 exports.gossip_service_register = gossip_service_register;
 exports.gossip_service_report = gossip_service_report;
 exports.gossip_service_withdraw = gossip_service_withdraw;
@@ -390,6 +392,8 @@ const stop_jobs_ = declare("gossip_stop_jobs", "int32", ["uint64", "int32"]);
 const watch_schedule_ = declare("gossip_watch_schedule", "int32", ["uint64", "str", "size_t",
     "str", "str", "int64", "int64", "void *", "void *", "size_t"]);
 const term_slot_ = declare("gossip_term_slot", "int32", ["uint64", "void *"]);
+const term_since_ = declare("gossip_term_since", "int32", ["uint64", "void *"]);
+const schedule_run_now_ = declare("gossip_schedule_run_now", "int32", ["uint64", "void *"]);
 const service_register_ = declare("gossip_service_register", "int32", ["uint64", "str", "size_t",
     "str", "size_t", "uint32", "void *", "void *", "size_t"]);
 const service_report_ = declare("gossip_service_report", "int32", ["uint64", "void *", "size_t"]);
@@ -1444,6 +1448,18 @@ function gossip_watch_schedule(node, name, expression, timezone, runTimeoutMs, d
 }
 function gossip_term_slot(job) {
     const status = term_slot_(job, out0);
+    if (status !== 0)
+        throw failure(status, (0, exports.gossip_last_error)(status));
+    return Number(BigInt.asIntN(64, out0[0]));
+}
+function gossip_term_since(job) {
+    const status = term_since_(job, out0);
+    if (status !== 0)
+        throw failure(status, (0, exports.gossip_last_error)(status));
+    return Number(BigInt.asIntN(64, out0[0]));
+}
+function gossip_schedule_run_now(job) {
+    const status = schedule_run_now_(job, out0);
     if (status !== 0)
         throw failure(status, (0, exports.gossip_last_error)(status));
     return Number(BigInt.asIntN(64, out0[0]));

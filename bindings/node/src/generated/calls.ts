@@ -224,6 +224,8 @@ const stop_jobs_ = declare("gossip_stop_jobs", "int32", ["uint64", "int32"]);
 const watch_schedule_ = declare("gossip_watch_schedule", "int32", ["uint64", "str", "size_t",
   "str", "str", "int64", "int64", "void *", "void *", "size_t"]);
 const term_slot_ = declare("gossip_term_slot", "int32", ["uint64", "void *"]);
+const term_since_ = declare("gossip_term_since", "int32", ["uint64", "void *"]);
+const schedule_run_now_ = declare("gossip_schedule_run_now", "int32", ["uint64", "void *"]);
 const service_register_ = declare("gossip_service_register", "int32", ["uint64", "str", "size_t",
   "str", "size_t", "uint32", "void *", "void *", "size_t"]);
 const service_report_ = declare("gossip_service_report", "int32", ["uint64", "void *", "size_t"]);
@@ -1343,6 +1345,18 @@ export function gossip_watch_schedule(node: number, name: string, expression: st
 
 export function gossip_term_slot(job: number): number {
   const status: number = term_slot_(job, out0);
+  if (status !== 0) throw failure(status, gossip_last_error(status));
+  return Number(BigInt.asIntN(64, out0[0]!));
+}
+
+export function gossip_term_since(job: number): number {
+  const status: number = term_since_(job, out0);
+  if (status !== 0) throw failure(status, gossip_last_error(status));
+  return Number(BigInt.asIntN(64, out0[0]!));
+}
+
+export function gossip_schedule_run_now(job: number): number {
+  const status: number = schedule_run_now_(job, out0);
   if (status !== 0) throw failure(status, gossip_last_error(status));
   return Number(BigInt.asIntN(64, out0[0]!));
 }

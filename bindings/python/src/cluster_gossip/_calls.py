@@ -1769,6 +1769,27 @@ def gossip_term_slot(job: Id) -> int:
     return slot_ms.value
 
 
+# Reads the last successful slot before that run, in milliseconds since the Unix epoch.
+def gossip_term_since(job: Id) -> int:
+    library = load()
+    since_ms = ctypes.c_int64()
+    status = library.gossip_term_since(job, since_ms)
+    if status:
+        raise _marshal.error(status)
+    return since_ms.value
+
+
+# Requests one extra run of a schedule, even during a pause, and returns its slot, which is the
+# current time.
+def gossip_schedule_run_now(job: Id) -> int:
+    library = load()
+    slot_ms = ctypes.c_int64()
+    status = library.gossip_schedule_run_now(job, slot_ms)
+    if status:
+        raise _marshal.error(status)
+    return slot_ms.value
+
+
 # Publishes an endpoint under a service name of 1 to 200 bytes, for as long as it is healthy.
 def gossip_service_register(
     node: Id,

@@ -648,6 +648,11 @@ FUNCTIONS: Dict[str, Tuple[Any, Tuple[Any, ...]]] = {
     # Reads the slot of the run that gossip_term_wait has last returned, in milliseconds since the
     # Unix epoch.
     "gossip_term_slot": (c_int32, (c_uint64, POINTER(c_int64))),
+    # Reads the last successful slot before that run, in milliseconds since the Unix epoch.
+    "gossip_term_since": (c_int32, (c_uint64, POINTER(c_int64))),
+    # Requests one extra run of a schedule, even during a pause, and returns its slot, which is the
+    # current time.
+    "gossip_schedule_run_now": (c_int32, (c_uint64, POINTER(c_int64))),
     # Publishes an endpoint under a service name of 1 to 200 bytes, for as long as it is healthy.
     "gossip_service_register": (
         c_int32,

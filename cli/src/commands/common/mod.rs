@@ -6,5 +6,6 @@ pub mod exporter;
 pub mod files;
 pub mod input;
 pub mod json_value;
+pub mod orders;
 pub mod shell;
 pub mod undo;

@@ -93,6 +93,7 @@ impl Campaign<'_> {
         }
         // `lead` has its own rules for restarting the program.
         let election = node.leader_job(&job.name, JobOptions::from(options).no_retry())?;
+        election.outlast_drain();
         loop {
             let lead = match self.wait_for_term(&election)? {
                 Continue(lead) => lead,
@@ -111,6 +112,7 @@ impl Campaign<'_> {
             }
             let (event, why) = match cause {
                 Cause::Unhealthy => ("unhealthy", "the health check failed".to_owned()),
+                Cause::Drained => ("drained", "this member is drained".to_owned()),
                 _ => ("lost", self.why_lost()),
             };
             self.log.add(event, Some(term), &format!("{why}, so the program was stopped"));

@@ -50,6 +50,9 @@ pub fn run(job: &Job, lead: Lead, signals: &mut Signals, log: &mut Log) -> io::R
         for signal in signals.take(run.foreground.is_lent()) {
             run.on_signal(signal);
         }
+        if lead.is_drained() && !job.once && run.cause.is_none() {
+            run.stop(Cause::Drained, Signal::TERM);
+        }
         run.check_health(log);
         run.warn_of_slow_stop(log);
         log.add_warnings();
@@ -89,15 +92,20 @@ impl Run<'_> {
 
     fn on_signal(&mut self, signal: Signal) {
         if STOPPING.contains(&signal) {
-            self.set_cause(Cause::Signaled);
-            let timeout = self.job.stop.stop_timeout;
-            if timeout.is_none() {
-                self.slow_stop.get_or_insert_with(|| Reminder::after(SLOW_STOP));
-            }
-            self.guard.send(&Order::Stop { signal: signal.as_raw(), timeout });
+            self.stop(Cause::Signaled, signal);
         } else {
             self.guard.send(&Order::Forward(signal.as_raw()));
         }
+    }
+
+    /// Stops the program gracefully, while the lease is still renewed.
+    fn stop(&mut self, cause: Cause, signal: Signal) {
+        self.set_cause(cause);
+        let timeout = self.job.stop.stop_timeout;
+        if timeout.is_none() {
+            self.slow_stop.get_or_insert_with(|| Reminder::after(SLOW_STOP));
+        }
+        self.guard.send(&Order::Stop { signal: signal.as_raw(), timeout });
     }
 
     fn warn_of_slow_stop(&mut self, log: &Log) {

@@ -35,6 +35,7 @@ pub enum Cause {
     Signaled,
     LeaseLost,
     Unhealthy,
+    Drained,
 }
 
 /// Rejects a grace period that leaves too little time for a normal renewal.

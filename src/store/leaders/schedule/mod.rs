@@ -4,7 +4,9 @@
 //! Only the engine writes the record, in [`Store::step_schedule`], and it does so before it
 //! releases the lease.
 
+mod orders;
 mod planner;
+mod runs;
 mod scheduler;
 mod status;
 
@@ -14,17 +16,18 @@ use crate::error::{Status, shown};
 use crate::model::event::{Level, leadership};
 use crate::model::keys::{SCHEDULE_PREFIX, schedule_record_key};
 use crate::model::{Clocks, shown_time};
-use crate::store::leaders::work::{Attempt, Outcome};
+use crate::store::leaders::work::{Attempt, Offer, Outcome};
 use crate::store::leaders::{Seat, TARGET};
 use crate::store::{SetRequest, Store};
 use crate::time::Time;
-use crate::wire::schedule::ScheduleRecord;
+use crate::wire::schedule::{RunRecord, ScheduleRecord};
 use crate::wire::value::{self, Plain, type_url};
+use orders::Orders;
 pub use planner::Schedule;
 use planner::{Action, is_from_the_future};
 use scheduler::Memory;
 pub(super) use scheduler::Scheduler;
-pub use status::ScheduleStatus;
+pub use status::{OrderStatus, RunStatus, ScheduleStatus, ScheduleVariant};
 
 /// How long a new leader waits before it reads the record. Its predecessor's last write travels
 /// separately from the lease, and this covers a retransmission.
@@ -36,6 +39,7 @@ struct Step<'a> {
     seat: &'a Seat,
     schedule: &'a Schedule,
     memory: &'a mut Memory,
+    orders: Orders,
     now: Time,
     clocks: Clocks,
 }
@@ -47,8 +51,8 @@ impl Store {
         let Some(Scheduler { schedule, memory }) = seat.scheduler.as_deref() else {
             return Time::NEVER;
         };
-        let mut step =
-            Step { store: self, seat, schedule, memory: &mut memory.lock(), now, clocks };
+        let (memory, orders) = (&mut memory.lock(), self.schedule_orders(now, &seat.name));
+        let mut step = Step { store: self, seat, schedule, memory, orders, now, clocks };
         let (ended, idle_term) = {
             let mut state = seat.state.lock();
             let held = state.term();
@@ -57,7 +61,9 @@ impl Store {
         if let Some(attempt) = ended {
             step.record(attempt);
         }
-        idle_term.map_or(Time::NEVER, |term| step.plan(term))
+        let next = idle_term.map_or(Time::NEVER, |term| step.plan(term));
+        step.confirm_orders();
+        next
     }
 
     /// Publishes whether this node has registered the seat's schedule. A candidacy does not show
@@ -68,6 +74,7 @@ impl Store {
         let text = format!("{}\n{}", timetable.expression(), timetable.zone_name());
         // Only reports depend on this entry.
         let _ = self.set_reserved_text(now, &key, is_registered.then_some(&text));
+        let _ = self.confirm_orders(now, &seat.name, "");
     }
 
     fn schedule_record(&self, now: Time, name: &str) -> Option<ScheduleRecord> {
@@ -92,39 +99,77 @@ impl Step<'_> {
                 !is_from_the_future(it, self.wall_ms()),
                 it.done,
                 it.started.max(it.failed).max(it.succeeded),
+                it.runs.last().map(|run| (run.started, !run.is_open())),
             )
         };
         self.memory.written.clone().into_iter().chain(stored).max_by_key(progress)
     }
 
-    fn record(&mut self, attempt: Attempt) {
-        let (latest, now) = (self.latest(), self.wall_ms());
-        let is_latest = latest.as_ref().is_none_or(|it| it.term == attempt.term.cast_signed());
+    fn record(&mut self, Attempt { term, offer, has_started, outcome }: Attempt) {
+        let (latest, now, slot) = (self.latest(), self.wall_ms(), offer.slot);
+        // After a pause of the process, the record may describe a successor's attempt.
+        let is_latest = latest.as_ref().is_none_or(|it| it.term == term.cast_signed());
         let mut record = self.schedule.adopt(latest, now);
-        let error = match attempt.outcome {
-            Some(Outcome::Succeeded)
-                if attempt.slot > record.done || attempt.slot == record.owed =>
-            {
-                self.schedule.complete(&mut record, attempt.slot);
-                record.succeeded = now;
-                return self.write(record);
-            }
-            None | Some(Outcome::Succeeded) => return,
-            Some(Outcome::Failed(error)) => error,
+        let error = match outcome {
+            // The next leader records the interruption.
+            None if has_started => return,
+            None => return self.retract(record, offer, is_latest),
+            Some(Outcome::Succeeded) => None,
+            Some(Outcome::Failed(error)) => Some(error),
             Some(Outcome::Stalled(why)) => {
-                self.warn(&format!("failed for {}: {why}", shown_time(attempt.slot)));
-                why.to_owned()
+                self.warn(&format!("failed for {}: {why}", shown_time(slot)));
+                Some(why.to_owned())
             }
         };
-        // After a pause, the record may describe a successor's attempt.
+        if offer.is_requested && !has_started {
+            return self.retract(record, offer, is_latest);
+        }
+        runs::end(&mut record, slot, error.as_deref(), now);
+        match error {
+            None if !offer.is_requested && (slot > record.done || slot == record.owed) => {
+                self.schedule.complete(&mut record, slot);
+                (record.succeeded, record.since) = (now, record.since.max(slot));
+            }
+            _ if !is_latest => return,
+            Some(error) if !offer.is_requested => {
+                record.failed = now;
+                record.error = format!("{error} (on {})", self.store.settings().name);
+            }
+            _ => {}
+        }
+        self.write(record.clone());
+        self.delete_finished_requests(&record);
+    }
+
+    /// Takes back an attempt that the application never started, as when a shutdown began first.
+    fn retract(&mut self, mut record: ScheduleRecord, offer: Offer, is_latest: bool) {
         if is_latest {
-            record.failed = now;
-            record.error = format!("{error} (on {})", self.store.settings().name);
+            record.runs.pop_if(|run| run.is_open());
+            record.attempts = (record.attempts - i64::from(!offer.is_requested)).max(0);
             self.write(record);
         }
     }
 
-    /// Starts or skips a slot that is due. Returns the time of the next step.
+    /// A requested run gets one attempt, because nobody could cancel its retries.
+    fn delete_finished_requests(&mut self, record: &ScheduleRecord) {
+        let has_run = |slot| record.runs.iter().any(|run| run.is_requested() && run.slot == slot);
+        for request in self.orders.requests.extract_if(.., |it| has_run(it.order.at)) {
+            // The next step tries again. Until then, the record prevents a second run.
+            let _ = self.store.unshare(self.now, self.clocks.wall_us, &request.key);
+        }
+    }
+
+    fn confirm_orders(&mut self) {
+        let text = self.orders.confirmation();
+        if text != self.memory.confirmed
+            && self.store.confirm_orders(self.now, &self.seat.name, &text).is_ok()
+        {
+            self.memory.confirmed = text;
+        }
+    }
+
+    /// Starts a requested run, or starts or skips a slot that is due. Returns the time of the next
+    /// step.
     fn plan(&mut self, term: u64) -> Time {
         let (steady, now) = (self.clocks.steady, self.wall_ms());
         if self.memory.term.0 != term {
@@ -133,12 +178,24 @@ impl Step<'_> {
         if steady < self.memory.term.1 {
             return self.memory.term.1;
         }
-        let latest = self.latest();
+        let mut latest = self.latest();
         if let Some(wrong) = latest.as_ref().filter(|it| is_from_the_future(it, now)) {
             let (then, now) = (shown_time(wrong.done.max(wrong.started)), shown_time(now));
             self.warn(&format!("last ran at {then}, but it is {now}; check the hosts' clocks"));
         }
+        // This node holds the lease and is idle, so no earlier attempt can still succeed.
+        latest.iter_mut().for_each(runs::interrupt);
         let mut record = self.schedule.adopt(latest, now);
+        self.schedule.resume(&mut record, self.orders.resumed_at(now));
+        self.delete_finished_requests(&record);
+        if let Some(request) = self.orders.requests.first().map(|it| it.order.clone()) {
+            record.term = term.cast_signed();
+            return self.offer(record, term, request.at, request.by);
+        }
+        if self.orders.pause().is_some() {
+            self.write(record);
+            return Time::NEVER;
+        }
         match self.schedule.action(&record, now) {
             Action::Wait { until } => {
                 self.write(record);
@@ -149,20 +206,37 @@ impl Step<'_> {
                     format!("skipped {}, because its deadline has passed", shown_time(slot));
                 self.warn(&error);
                 self.schedule.complete(&mut record, slot);
+                runs::add(
+                    &mut record,
+                    RunRecord { ended: now, ..self.run(slot, RunRecord::SKIPPED) },
+                );
                 self.write(ScheduleRecord { failed: now, error, ..record });
                 self.plan(term)
             }
             Action::Start { slot } => {
                 self.schedule.start(&mut record, (slot, term), now);
-                self.write(record);
-                self.seat.state.lock().work.offer(steady, term, slot);
-                self.store.report_seat(self.seat, leadership::BEGUN, "a run is due");
-                Time::NEVER
+                self.offer(record, term, slot, String::new())
             }
         }
     }
 
-    fn write(&mut self, record: ScheduleRecord) {
+    fn run(&self, slot: i64, outcome: &str) -> RunRecord {
+        let (member, outcome) = (self.store.settings().name.clone(), outcome.to_owned());
+        RunRecord { slot, started: self.wall_ms(), outcome, member, ..RunRecord::default() }
+    }
+
+    /// Records a run and hands it to the application. `by` is empty for a scheduled run.
+    fn offer(&mut self, mut record: ScheduleRecord, term: u64, slot: i64, by: String) -> Time {
+        let offer = Offer { slot, since: record.since.min(slot), is_requested: !by.is_empty() };
+        runs::add(&mut record, RunRecord { by, ..self.run(slot, RunRecord::RUNNING) });
+        self.write(record);
+        self.seat.state.lock().work.offer(self.clocks.steady, term, offer);
+        self.store.report_seat(self.seat, leadership::BEGUN, "a run is due");
+        Time::NEVER
+    }
+
+    fn write(&mut self, mut record: ScheduleRecord) {
+        record.retry = self.schedule.next_attempt(&record);
         let is_new = self.memory.written.replace(record.clone()).as_ref() != Some(&record);
         if self.store.schedule_record(self.now, &self.seat.name).as_ref() == Some(&record) {
             return;

@@ -52,6 +52,19 @@ pub(super) fn is_from_the_future(record: &ScheduleRecord, now: i64) -> bool {
     record.done.max(record.started) > now + CLOCK_TOLERANCE_MS
 }
 
+/// The latest slot that is due by the record's own expression, or 0.
+fn last_missed(record: &ScheduleRecord, now: i64) -> i64 {
+    let timetable = Timetable::of_peer(&record.schedule, &record.timezone);
+    let last = timetable.and_then(|timetable| timetable.last_between(record.done, now));
+    last.or(Some(record.next).filter(|next| *next <= now)).unwrap_or(0)
+}
+
+/// When the backoff after the record's latest attempt ends.
+fn backoff_end(record: &ScheduleRecord) -> i64 {
+    let earlier = u32::try_from(record.attempts - 1).unwrap_or(u32::MAX);
+    record.started.max(record.failed).saturating_add(millis(RETRY_DELAYS.nth(earlier)))
+}
+
 impl Schedule {
     fn first_after(&self, time: i64) -> i64 {
         self.timetable.first_after(time).unwrap_or(i64::MAX)
@@ -67,17 +80,24 @@ impl Schedule {
                 ScheduleRecord { done: now, ..ScheduleRecord::default() }
             }
             Some(mut known) => {
+                if known.since == 0 && known.succeeded > 0 {
+                    known.since = known.done;
+                }
                 // Suppose that a deploy at 10:00 moves a nightly job from 3:00 to 5:00. The slot of
                 // 5:00 today was never due, but that of 3:00 may still be owed.
                 if (&*known.schedule, &*known.timezone) != (expression, zone) {
-                    if known.owed == 0 && known.next <= now {
-                        known.owed = known.next;
-                    }
+                    known.owed = known.owed.max(last_missed(&known, now));
                     known.done = known.done.max(registered);
                 }
                 known
             }
         };
+        if record.since == 0 {
+            // The first run covers a whole period, as if the job had always run.
+            let first =
+                if record.owed > 0 { record.done.min(record.owed - 1) } else { record.done };
+            record.since = self.timetable.last_between(0, first).unwrap_or(first);
+        }
         (record.schedule, record.timezone) = (expression.to_owned(), zone.to_owned());
         let is_behind = (1..=record.done).contains(&record.owed);
         record.next = if is_behind { record.owed } else { self.first_after(record.done) };
@@ -96,14 +116,27 @@ impl Schedule {
         }
         // A new slot does not wait for the backoff of an earlier one.
         if record.attempts > 0 && slot <= record.started {
-            let earlier = u32::try_from(record.attempts - 1).unwrap_or(u32::MAX);
-            let delay = millis(RETRY_DELAYS.nth(earlier));
-            let retry_at = record.started.max(record.failed).saturating_add(delay);
+            let retry_at = backoff_end(record);
             if now < retry_at {
                 return Action::Wait { until: retry_at.min(self.first_after(now)) };
             }
         }
         Action::Start { slot }
+    }
+
+    /// When a failed slot is attempted again or replaced by the next slot; 0 if none is waiting.
+    pub(super) fn next_attempt(&self, record: &ScheduleRecord) -> i64 {
+        if record.attempts == 0 || record.term != 0 {
+            return 0;
+        }
+        backoff_end(record).min(self.first_after(record.started).max(record.failed))
+    }
+
+    /// Drops the slots that were due when a pause ended.
+    pub(super) fn resume(&self, record: &mut ScheduleRecord, at: i64) {
+        if (1..=at).contains(&record.owed) || self.first_after(record.done) <= at {
+            self.complete(record, at);
+        }
     }
 
     /// Notes that an attempt starts.
@@ -177,7 +210,10 @@ mod tests {
         while now <= 120_000 {
             record = each_minute.adopt(Some(record), now);
             match each_minute.action(&record, now) {
-                Action::Wait { until } => now = until,
+                Action::Wait { until } => {
+                    assert!(now == 0 || until == each_minute.next_attempt(&record), "{record:?}");
+                    now = until;
+                }
                 Action::Skip { .. } => unreachable!("there is no deadline"),
                 Action::Start { slot } => {
                     each_minute.start(&mut record, (slot, 7), now);
@@ -208,6 +244,41 @@ mod tests {
                 assert_eq!(action(&changed, &adopted, now), Action::Wait { until });
             }
         }
+    }
+
+    #[test]
+    fn changed_expression_makes_up_the_latest_missed_slot() {
+        let (nightly, record) = nightly();
+        let mut failed = record.clone();
+        nightly.start(&mut failed, (2 * DAY + 3 * HOUR, 7), 2 * DAY + 3 * HOUR);
+        let (now, slot) = (9 * DAY + 10 * HOUR, 9 * DAY + 3 * HOUR);
+        for known in [record, failed] {
+            assert_eq!(action(&schedule("0 5 * * *", now), &known, now), Action::Start { slot });
+        }
+    }
+
+    #[test]
+    fn since_starts_at_the_slot_before_the_registration_or_at_the_last_success() {
+        let new = schedule("0 3 * * *", DAY + 15 * HOUR);
+        let record = new.adopt(None, DAY + 15 * HOUR);
+        assert_eq!(record.since, DAY + 3 * HOUR);
+        // Not every member writes `since`.
+        let done = 4 * DAY + 3 * HOUR;
+        let rewritten = ScheduleRecord { done, succeeded: done + 1, since: 0, ..record };
+        let changed = schedule("0 5 * * *", 9 * DAY);
+        assert_eq!(changed.adopt(Some(rewritten), 9 * DAY).since, done);
+    }
+
+    #[test]
+    fn resumption_drops_missed_and_failed_slots_but_no_later_slot() {
+        let (nightly, mut record) = nightly();
+        nightly.start(&mut record, (2 * DAY + 3 * HOUR, 7), 2 * DAY + 3 * HOUR);
+        let (resumed, slot) = (5 * DAY + 4 * HOUR, 6 * DAY + 3 * HOUR);
+        nightly.resume(&mut record, resumed);
+        assert_eq!(action(&nightly, &record, resumed), Action::Wait { until: slot });
+        nightly.start(&mut record, (slot, 7), slot);
+        nightly.resume(&mut record, resumed);
+        assert_eq!(action(&nightly, &record, slot + HOUR), Action::Start { slot });
     }
 
     #[test]

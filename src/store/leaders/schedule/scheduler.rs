@@ -18,6 +18,8 @@ pub(super) struct Memory {
     pub term: (u64, Time),
     /// This node's latest record, in case the shared value is deleted or overwritten.
     pub written: Option<ScheduleRecord>,
+    /// The orders that this node has confirmed.
+    pub confirmed: String,
 }
 
 impl Scheduler {

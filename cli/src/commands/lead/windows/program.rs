@@ -99,8 +99,9 @@ pub fn run(job: &Job, lead: Lead, signals: &mut Signals, log: &mut Log) -> io::R
             run.stop(Cause::LeaseLost, Some(deadlines.kill.saturating_sub(now())));
         }
         guard.set_deadline(deadlines.kill.min(run.kill_at));
-        if signals.take() {
-            run.stop(Cause::Signaled, timeout);
+        let is_signaled = signals.take();
+        if is_signaled || lead.is_drained() && !job.once && run.cause.is_none() {
+            run.stop(if is_signaled { Cause::Signaled } else { Cause::Drained }, timeout);
             if timeout.is_none() {
                 slow_stop.get_or_insert_with(|| Reminder::after(SLOW_STOP));
             }
