@@ -4,6 +4,7 @@
 
 pub mod author;
 pub mod directory;
+pub mod drains;
 pub mod elections;
 pub mod events;
 pub mod progress;
