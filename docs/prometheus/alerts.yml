@@ -180,6 +180,7 @@ groups:
       - alert: GossipScheduleFailing
         expr: >-
           max by (job, schedule) (cluster_gossip_schedule_failing) == 1
+          unless on (job, schedule) cluster_gossip_schedule_paused == 1
           or max by (job) (cluster_gossip_schedules_failing) > 0
           unless on (job) cluster_gossip_schedule_failing
         for: 2m

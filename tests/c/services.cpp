@@ -198,6 +198,20 @@ TEST(run_outlasts_the_withdrawal_and_is_awaited_by_close) {
 // NOLINTNEXTLINE(bugprone-std-exception-baseclass): the binding must survive any type
 [[noreturn]] void throw_unknown() { throw 7; }
 
+TEST(exception_that_destroys_the_node_is_reported) {
+    const auto peer = join();
+    std::string id;
+    try {
+        auto server = join(*peer.try_address());
+        id = server.id();
+        const auto web = server.try_register_service("web", "queue-7");
+        CHECK_SOON(is_published(peer));
+        throw std::runtime_error("expected by the test");
+    } catch (const std::runtime_error &) {
+        CHECK_SOON(!peer.try_read_journal(id, "cluster:exit")->empty());
+    }
+}
+
 TEST(exceptions_of_checks_and_handlers_are_reported) {
     const captured_stderr output;
     auto node = cg::node::join("services", {{"bind", "127.0.0.1:0"}});
@@ -259,6 +273,7 @@ int main() {
     RUN(schedule_runs_on_request);
     RUN(failed_run_is_reported_and_the_destructor_waits_for_a_run);
 #if CLUSTER_GOSSIP_EXCEPTIONS
+    RUN(exception_that_destroys_the_node_is_reported);
     RUN(exceptions_of_checks_and_handlers_are_reported);
     RUN(leader_job_is_retried_unless_that_is_off);
 #endif

@@ -142,6 +142,52 @@ describe("overview", { concurrency: 2 }, () => {
     assert(gaps.length > 0 && gaps.every((gap) => gap >= 8), `${gaps}`);
   });
 
+  drill("retries and their outcome", async (lab, [a]) => {
+    let isUp = false;
+    a.schedule("invoices", "1h", () => assert(isUp, "<b>database</b> is down"));
+    await lab.shows(SCHEDULES, "invoices", PODS[0]);
+    await lab.run("schedules", "run", "invoices");
+    await lab.shows(SCHEDULES, "invoices", "1 of 1 failed");
+    await lab.go("schedules/invoices");
+    await lab.shows("[aria-label='Recent runs'] tr", "failed", /Requested by \S+@/, "<b>database");
+
+    a.schedule("reports", "5s", () => assert(isUp, "no disk"));
+    await lab.go("");
+    await lab.shows(SCHEDULES, "reports", "failing", /retry in \d/, /[2-9] of \d+ failed/);
+    isUp = true;
+    await lab.go("schedules/reports");
+    await lab.shows("[aria-label='Recent runs']", /succeeded.*failed.*failed/, "no disk");
+    await lab.screenshot("runs");
+  });
+
+  drill("pause and drain", async (lab, nodes) => {
+    for (const node of nodes) {
+      node.registerService("checkout", "http://:8080", { probe: false });
+      node.schedule("invoices", "2s", () => assert.fail("no disk"));
+    }
+    await lab.headline("Unhealthy");
+    assert.equal(await lab.run("schedules", "pause", "invoices", "--reason", "<i>audit</i>"), 0);
+    assert.equal(await lab.run("drain", PODS[1], "--reason", "<i>disk swap</i>"), 0);
+    await lab.shows(SCHEDULES, "paused", /Paused by \S+@/, "<i>audit</i>");
+    await lab.shows(SERVICES, "healthy", "1 of 2", `${PODS[1]} (drained)`);
+    await lab.shows(".finding", "notice", "Drained", PODS[1], "<i>disk swap</i>");
+    await lab.shows(".node", `${PODS[1]} (drained)`);
+    await lab.headline("Healthy");
+    await lab.screenshot("orders");
+    assert.equal(await lab.run("check"), 0);
+    assert.deepEqual(await events(lab, "cleared+failing"), []);
+    assert.equal(await lab.run("undrain", PODS[1]), 0);
+    assert.equal(await lab.run("schedules", "resume", "invoices"), 0);
+    await lab.go("events");
+    for (const kind of ["undrained", "resumed"]) await lab.shows(".badge", kind);
+  });
+
+  drill("members that disagree on a schedule", async (lab, [a, b]) => {
+    a.schedule("invoices", "0 3 * * *", () => {});
+    b.schedule("invoices", "0 4 * * *", () => {});
+    await lab.shows(".finding", "differs", `"0 3 * * *" (UTC) on ${PODS[0]}`, '"0 4 * * *"');
+  });
+
   drill("change by a command", async (lab) => {
     await lab.run("share", "limits", '{\n\t"burst": [1,\r\n 2]\n}', "--type", "json");
     await lab.reopen();

@@ -61,7 +61,7 @@ describe("services", { concurrency: 3 }, () => {
     await lab.screenshot("schedule");
     isUp = true;
     await lab.go("schedules");
-    await lab.shows("tr", /waiting|running/, /ago.*ago/, "<b>database</b> is down");
+    await lab.shows("tr", /waiting|running/, /succeeded.*ago.*ago/, "<b>database</b> is down");
     await lab.screenshot("schedules");
     assert.equal(await lab.page.locator("main b, main i").count(), 0);
     await lab.go("");

@@ -195,7 +195,9 @@ def endpoints(state: str) -> str:
     return f'service_endpoints{{service_name="web",state="{state}"}}'
 
 
-FAILING, OVERDUE = (f'schedule_{it}{{schedule="invoices"}}' for it in ("failing", "overdue"))
+FAILING, OVERDUE, PAUSED = (
+    f'schedule_{it}{{schedule="invoices"}}' for it in ("failing", "overdue", "paused")
+)
 
 # The values of series at intervals of 15 s, and the only alert that ever fires.
 INCIDENTS: dict[str, tuple[dict[str, str], str | None]] = {
@@ -214,6 +216,7 @@ INCIDENTS: dict[str, tuple[dict[str, str], str | None]] = {
     ),
     "service that stays away": ({endpoints("healthy"): "1x9 0x70"}, "GossipServiceDown"),
     "failing schedule": ({FAILING: "0x9 1x70", OVERDUE: "0x13 1x66"}, "GossipScheduleFailing"),
+    "paused schedule": ({FAILING: "0x9 1x70", PAUSED: "0x11 1x68"}, None),
     "overdue schedule": ({OVERDUE: "0x9 1x70"}, "GossipScheduleOverdue"),
 }
 

@@ -77,6 +77,9 @@ fn missing_leader(election: &Election, why: Option<String>, has_failed: bool) ->
             "Its job has failed, and the candidates are waiting to retry it. Fix the cause of that \
              failure."
         }
+        _ if says("it is drained") => {
+            "Its candidates are drained. Undrain one of them, or start another candidate."
+        }
         _ if says("its application is not ready") => {
             "The application hangs, or the work of its last term has not returned. Take a stack \
              dump, and restart it."

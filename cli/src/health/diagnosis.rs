@@ -7,7 +7,7 @@ use cluster_gossip::{
 use super::finding::{Finding, names};
 use super::probes::Probes;
 use super::warnings::{self, Published};
-use super::{candidates, endpoints, jobs, paths};
+use super::{candidates, endpoints, jobs, orders, paths};
 use crate::failure::Outcome;
 use crate::output::ban_text;
 use crate::output::directory::Directory;
@@ -44,6 +44,13 @@ pub fn diagnose(
     }));
     findings.extend(endpoints::examine(&directory, &node.services()?));
     findings.extend(schedules.iter().filter_map(jobs::of_schedule));
+    for schedule in schedules {
+        findings.extend(jobs::of_disagreement(&directory, schedule));
+        findings.extend(orders::of_pause(&directory, schedule));
+    }
+    for drain in candidates::or_empty(node.drains())? {
+        findings.extend(orders::of_drain(&directory, &drain));
+    }
     findings.extend(jobs::of_failures(&directory, &failures));
     findings.extend(warnings::unsynced(&members));
     findings.extend(published.findings(&directory, &members));

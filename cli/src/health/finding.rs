@@ -118,6 +118,7 @@ impl Finding {
         !(self.is_about_election()
             || self.subject.is_empty()
             || self.schedule.is_some()
+            || matches!(self.kind, "drained" | "unconfirmed")
             || matches!(self.kind, "seed" | "split" | "missing" | "service_down" | "service_short"))
     }
 }

@@ -3,12 +3,13 @@
 //! The member list cannot show this, because it drops a member that has left as soon as another
 //! member has its address.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
 use cluster_gossip::{Accusation, MemberStatus, Node, Query};
 
+use super::candidates::or_empty;
 use super::workload::Workload;
 use crate::failure::Outcome;
 use crate::output::age;
@@ -19,6 +20,9 @@ pub(super) type Seconds = f64;
 
 /// A process can crash this long before the cluster first accuses it.
 pub(super) const DETECTION_TIME: Seconds = 5.0;
+
+/// A drain sets this tag, which does not make its member a replica of another workload.
+const WEIGHT_TAG: &str = "cluster.weight";
 
 /// Bounds the history, which has every run since the oldest death.
 const DEATH_AGE_MAX: Duration = Duration::from_secs(24 * 3600);
@@ -72,6 +76,8 @@ pub(super) struct History {
     runs: BTreeMap<String, Run>,
     /// A stalled member is suspect for a long time before it is declared dead.
     accused_since: BTreeMap<String, Seconds>,
+    /// The IDs of the runs that have been drained.
+    drained: BTreeSet<String>,
 }
 
 impl History {
@@ -81,6 +87,7 @@ impl History {
             updated: 0.0,
             runs: BTreeMap::new(),
             accused_since: BTreeMap::new(),
+            drained: BTreeSet::new(),
         }
     }
 
@@ -92,6 +99,8 @@ impl History {
         accused.extend(lost.iter().filter(|dead| dead.age < DEATH_AGE_MAX).cloned());
         // A refuted suspicion resets the status age, but a member writes its version only once.
         let versions = node.get(Query::key("cluster:version").departed())?;
+        let drains = or_empty(node.drains())?;
+        self.drained.extend(drains.into_iter().flat_map(|it| it.members).map(|(id, _)| id));
         let now = self.began.elapsed().as_secs_f64();
         let ago = |age: Duration| now - age.as_secs_f64();
         let starts: BTreeMap<_, _> = versions.iter().map(|e| (e.member(), ago(age(e)))).collect();
@@ -109,7 +118,7 @@ impl History {
                 id: member.id().into(),
                 name: member.name().into(),
                 address: member.address(),
-                workload: Workload::of(member.id(), member.name(), member.tags()),
+                workload: self.workload(member.id(), member.name(), member.tags()),
                 state,
                 started: published.min(ago(member.status_age())),
                 until: now,
@@ -127,11 +136,17 @@ impl History {
             // A process that crashes at once can come and go between two updates.
             let unseen = if until < 0.0 { until - DETECTION_TIME } else { until.min(self.updated) };
             let started = seen.or_else(|| starts.get(&*id).copied()).unwrap_or(unseen);
-            let workload = Workload::of(&id, &name, &tags);
+            let workload = self.workload(&id, &name, &tags);
             self.record(Run { id, name, address, workload, state: State::Dead, started, until });
         }
         self.updated = now;
         Ok(now)
+    }
+
+    fn workload(&self, id: &str, name: &str, tags: &BTreeMap<String, String>) -> Workload {
+        let mut tags = tags.clone();
+        tags.retain(|tag, _| tag != WEIGHT_TAG || !self.drained.contains(id));
+        Workload::of(id, name, &tags)
     }
 
     fn record(&mut self, mut run: Run) {
@@ -146,6 +161,7 @@ impl History {
         let dead = self.runs.values().filter(|run| run.state == State::Dead);
         let oldest = dead.map(Run::last_alive).fold(now - DETECTION_TIME, Seconds::min);
         self.runs.retain(|_, run| run.until >= oldest - lookback);
+        self.drained.retain(|id| self.runs.contains_key(id));
     }
 
     pub(super) fn runs(&self) -> impl Iterator<Item = &Run> {

@@ -16,6 +16,7 @@ mod jobs;
 mod lost_members;
 mod lost_values;
 mod monitor;
+mod orders;
 mod paths;
 pub mod probes;
 pub mod registry;

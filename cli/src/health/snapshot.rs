@@ -39,7 +39,10 @@ impl Snapshot {
         }
         if let Some(name) = &ended.schedule {
             let schedule = self.schedules.iter().find(|each| each.name == *name);
-            return schedule.is_some_and(|it| !it.members.is_empty());
+            // Restarting the members of a failing schedule does not repair its work.
+            let still_fails =
+                |it: &ScheduleStatus| ended.kind == "schedule_failing" && it.is_failing;
+            return schedule.is_some_and(|it| !it.members.is_empty() && !still_fails(it));
         }
         if ended.is_about_election() {
             let election = self.elections.iter().find(|each| each.name == ended.subject);

@@ -50,6 +50,11 @@ pub fn relative(at: SystemTime) -> String {
     }
 }
 
+/// Like [`relative`] for a time that is awaited, which a run can miss by a moment.
+pub fn upcoming(at: SystemTime) -> String {
+    if at.elapsed().is_ok_and(|late| late.as_secs() < 3) { "now".into() } else { relative(at) }
+}
+
 fn order_json(order: &OrderStatus) -> serde_json::Value {
     let reason = (!order.reason.is_empty()).then_some(&order.reason);
     json!({ "by": order.by, "reason": reason, "at": timestamp(order.at) })

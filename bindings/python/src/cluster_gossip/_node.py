@@ -17,7 +17,18 @@ from types import TracebackType
 from typing import TYPE_CHECKING, Callable, Dict, Iterator, List, Optional, Tuple, Type, Union
 from typing import Any as AnyType
 
-from . import _calls, _constants, _exit, _exit_error, _green, _loader, _loops, _requests, _work, errors
+from . import (
+    _calls,
+    _constants,
+    _exit,
+    _exit_error,
+    _green,
+    _loader,
+    _loops,
+    _requests,
+    _work,
+    errors,
+)
 from ._constants import NodeState
 from ._dispatch import callback_reader, dispatcher_thread, end_callbacks, quiesce_callbacks
 from ._marshal import c_text

@@ -75,8 +75,9 @@ impl History {
         };
         let mut before = std::mem::take(&mut self.findings);
         // A death that has only become old must not be logged as cleared.
-        let is_logged =
-            |found: &&Finding| found.severity != Severity::Notice || found.kind == "lost";
+        let is_logged = |found: &&Finding| {
+            found.severity != Severity::Notice || found.kind == "lost" || lifted(found).is_some()
+        };
         for finding in findings.iter().filter(is_logged) {
             let key = (finding.kind, finding.subject.clone(), finding.service.clone());
             // It is news if a service whose checks fail loses its endpoints altogether.
@@ -92,6 +93,9 @@ impl History {
             let is_open = |open: &Finding| continues(open, &finding);
             if is_blind {
                 self.findings.insert(key, finding);
+            } else if let Some(kind) = lifted(&finding) {
+                let text = format!("{} is {kind}", finding.subject);
+                self.push(json!({ "kind": kind, "text": text, "schedule": finding.schedule }));
             } else if !self.findings.values().any(is_open) {
                 self.push(match snapshot.is_repaired(&finding) {
                     true => row("cleared".into(), &finding),
@@ -142,6 +146,15 @@ impl History {
     }
 }
 
+/// The event that ends an operator's order.
+fn lifted(order: &Finding) -> Option<&'static str> {
+    match order.kind {
+        "drained" => Some("undrained"),
+        "schedule_paused" => Some("resumed"),
+        _ => None,
+    }
+}
+
 /// Whether `open` reports the same fault as `ended`.
 fn continues(open: &Finding, ended: &Finding) -> bool {
     // A service's finding replaces those of its endpoints when the last healthy endpoint fails.
@@ -149,7 +162,9 @@ fn continues(open: &Finding, ended: &Finding) -> bool {
     // After `departed_grace`, a partition is a split brain, whose subject is an address.
     let is_partition = !open.sides.is_empty() && !ended.sides.is_empty();
     // A failed job stays a warning for long, and must not hide the recovery of its member.
-    let is_same = !open.subject.is_empty() && open.subject == ended.subject;
+    // A pause suspends a failing schedule, but an order explains nothing else.
+    let is_unrelated = lifted(open).is_some() && ended.kind != "schedule_failing";
+    let is_same = !open.subject.is_empty() && open.subject == ended.subject && !is_unrelated;
     // A member's services fail independently, and a schedule may have the name of a service.
     let is_same_part = open.service == ended.service && open.schedule == ended.schedule;
     is_merged || is_partition || is_same && open.election == ended.election && is_same_part

@@ -17,7 +17,7 @@ const ROWS_MAX: usize = 12;
 /// `members` are the rows of the member list.
 pub fn overview(site: &Site, members: &[Value]) -> Answer<Value> {
     let brief = |row: &Value| -> Value {
-        let fields = ["member", "name", "status", "zone", "group"];
+        let fields = ["member", "name", "status", "drain", "zone", "group"];
         fields.map(|key| (key, row[key].clone())).into_iter().collect()
     };
     let entries = site.node.get(Query::prefix(""))?;

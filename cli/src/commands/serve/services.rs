@@ -13,7 +13,7 @@ use crate::output::directory::Directory;
 use crate::output::{schedules, services};
 
 /// Statuses in the order of the attention that they need.
-const URGENCY: [&str; 10] = [
+const URGENCY: [&str; 12] = [
     "down",
     "dead",
     "failed",
@@ -24,6 +24,8 @@ const URGENCY: [&str; 10] = [
     "unavailable",
     "degraded",
     "starting",
+    "paused",
+    "drained",
 ];
 
 /// Maximum number of replicas that a service's row names.
@@ -97,16 +99,21 @@ pub fn schedule_rows(site: &Site) -> Answer<Vec<Value>> {
     let relative = |at: Option<SystemTime>| json!(at.map(schedules::relative));
     let row = |schedule: &ScheduleStatus| {
         let status = snapshot.running.schedule_status(schedule);
-        let election = snapshot.elections.iter().find(|each| each.name == schedule.name);
-        let leader = election.and_then(|it| it.leader.as_ref()).map(|(member, _)| member.id());
+        let leader = schedule.leader.as_deref();
         let mut row = schedules::json(&directory, schedule);
         row["key"] = json!(schedule.name);
         (row["status"], row["urgency"]) = (status.into(), urgency(status).into());
         row["leader"] =
             json!(leader.map(|id| json!({ "member": id, "name": directory.display_name(id) })));
+        row["is_retry"] = schedule.next_attempt.is_some().into();
+        for (i, run) in schedule.runs.iter().enumerate() {
+            let duration = run.ended.and_then(|end| end.duration_since(run.started).ok());
+            row["runs"][i]["duration"] = json!(duration.map(|time| time.as_secs_f64()));
+            row["runs"][i]["relative"] = relative(Some(run.started));
+        }
         row["relative"] = json!({
             "running_since": relative(schedule.running_since),
-            "next_run": relative(schedules::next_run(schedule)),
+            "next_run": schedules::next_run(schedule).map(schedules::upcoming),
             "last_success": relative(schedule.last_success),
             "last_failure": relative(schedule.last_failure.as_ref().map(|(at, _)| *at)),
         });

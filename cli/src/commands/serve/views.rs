@@ -8,7 +8,7 @@ use axum::Router;
 use axum::extract::{Path, Query, State};
 use axum::http::StatusCode;
 use axum::routing::get;
-use cluster_gossip::{Election, Listener, MemberStatus, NodeState};
+use cluster_gossip::{DrainState, Election, Listener, MemberStatus, NodeState};
 use serde_json::{Value, json};
 
 use super::connection::Connection;
@@ -90,6 +90,7 @@ fn members(site: &Site) -> Answer<Vec<Value>> {
             "name": directory.display_name(&member.id),
             "status": status,
             "urgency": 2 * urgency + usize::from(finding.is_none()),
+            "drain": member.drain.filter(|it| *it != DrainState::Active).map(DrainState::word),
             "finding": finding.filter(|_| !is_replaced).map(|found| found.title),
             "since": member.since.filter(|_| status != "unknown").map(|age| age.as_secs_f64()),
             "address": member.address,

@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 use std::collections::HashMap;
 
-use cluster_gossip::{Election, Entry, MemberStatus};
+use cluster_gossip::{DrainState, Election, Entry, MemberStatus};
 use ratatui::Frame;
 use ratatui::layout::{Constraint, Layout, Rect};
 use ratatui::style::{Color, Style, Stylize};
@@ -165,7 +165,13 @@ impl<'a> Rows<'a> {
             ("unknown".dark_gray(), String::new(), None)
         } else {
             let since = member.since.map(time).unwrap_or_default();
-            (member.status.word().fg(color(member.status)), since, rtt)
+            let status = match (member.status, member.drain) {
+                (MemberStatus::Alive, Some(state)) if state != DrainState::Active => {
+                    state.word().yellow()
+                }
+                (status, _) => status.word().fg(color(status)),
+            };
+            (status, since, rtt)
         };
         [
             Span::from(member.name.as_str()),

@@ -26,19 +26,21 @@ pub(super) fn of_service(
     let is_news = |lost: &Lost| lost.age < keep.as_secs_f64() && !reported.contains(&*lost.member);
     let (mut causes, keep) = (causes(&service.lost), time(keep));
     let finding = if service.is_down() {
+        let withdrawn = service.endpoints.first().map(|endpoint| &endpoint.reason);
+        causes
+            .extend(withdrawn.map(|reason| format!("an endpoint is withdrawn, because {reason}")));
         causes.extend(service.demand());
-        if causes.is_empty() {
-            causes.extend(service.problem());
-        }
         let text = format!("\"{name}\" has no endpoint to call: {}", causes.join("; "));
         let remedy = match service.has_failed {
             true => format!(
                 "Check the logs of its replicas, and restart them. If it was retired, this ends \
                  {keep} after its last replica, unless clients still ask for it."
             ),
-            false => "Start the service, or correct its name in the clients. This ends a minute \
-                      after their last lookup."
-                .to_owned(),
+            false => {
+                "Start or undrain the service, or correct its name in the clients. This ends a \
+                      minute after their last lookup."
+                    .to_owned()
+            }
         };
         Finding::new("service_down", "Service is down", name, text, remedy)
     } else if service.healthy() > 0 && service.lost.iter().any(is_news) {

@@ -18,7 +18,7 @@ import {
 } from "./format.mjs";
 import { findingCards, subjectLinks, withCode } from "./health.mjs";
 import * as lists from "./lists.mjs";
-import { table } from "./table.mjs";
+import { summaryTable, table } from "./table.mjs";
 
 /** @param {Content[]} content */
 const title = (...content) => h("h1", {}, ...content);
@@ -80,7 +80,7 @@ export function member(context, [id]) {
   const columns = lists.entries.columns.filter(([heading]) => heading !== "Member");
   return [
     ...single(context.rows("members", { key: id }), id, (row) => [
-      title(row.name, badge(row.status)),
+      title(row.name, badge(row.status), row.drain && badge(row.drain)),
       facts({
         ID: h("code", {}, row.member),
         Address: h("code", {}, row.address),
@@ -129,7 +129,12 @@ export function schedule(context, path) {
       "Time zone": row.timezone,
       "Registered by": row.members.length ? plural(row.members.length, "member") : "No live member",
       "Current run started": row.running_since && lists.scheduleTime(row, "running_since"),
-      "Next run": lists.scheduleTime(row, "next_run"),
+      "Next run": lists.nextRun(row),
+      "Last resumed": row.resumed &&
+        !row.paused && [
+          `by ${row.resumed.by} `,
+          h("small", {}, dateTime(row.resumed.at, row.timezone)),
+        ],
       "Last success": lists.scheduleTime(row, "last_success"),
       "Last failure": lists.scheduleTime(row, "last_failure"),
       "Attempts since the last success": row.attempts > 0 && `${row.attempts}`,
@@ -139,6 +144,7 @@ export function schedule(context, path) {
       false,
     ),
     row.error && h("section.card", {}, h("h2", {}, "Last error"), h("pre", {}, row.error)),
+    summaryTable(lists.runs(row.timezone), { total: row.runs.length, rows: row.runs }),
     table(context, lists.candidates, { key }),
   ]);
 }

@@ -15,11 +15,23 @@ const UNITS = [
 ];
 
 const TONES = Object.entries({
-  good: ["healthy", "alive", "joined", "elected", "leader", "cleared", "unbanned"],
-  warn: ["degraded", "warning", "suspect", "joining", "refused", "rolled back", "unavailable"],
+  good: ["healthy", "alive", "joined", "elected", "leader", "cleared", "unbanned", "succeeded"],
+  warn: [
+    "degraded",
+    "warning",
+    "suspect",
+    "joining",
+    "refused",
+    "rolled back",
+    "unavailable",
+    "paused",
+    "draining",
+    "drained",
+  ],
   bad: [
     "down",
     "failed",
+    "interrupted",
     "unhealthy",
     "problem",
     "dead",
@@ -70,8 +82,7 @@ const timeFormats = new Map();
 export function dateTime(time, timeZone) {
   try {
     const format =
-      timeFormats.get(timeZone) ??
-      new Intl.DateTimeFormat("en-US", { ...TIME_FIELDS, timeZone });
+      timeFormats.get(timeZone) ?? new Intl.DateTimeFormat("en-US", { ...TIME_FIELDS, timeZone });
     timeFormats.set(timeZone, format);
     const parts = format.formatToParts(new Date(time)).map(({ type, value }) => [type, value]);
     const { year, month, day, hour, minute, second, timeZoneName } = Object.fromEntries(parts);

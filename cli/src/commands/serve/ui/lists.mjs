@@ -46,7 +46,11 @@ export const members = {
       (row) => [memberLink(row), row.finding && h("small", {}, row.finding)],
       "name",
     ],
-    ["Status", "urgency", (row) => badge(row.status)],
+    [
+      "Status",
+      "urgency",
+      (row) => [badge(row.status), row.drain && [" ", badge(row.drain)]].flat(),
+    ],
     ["Since", "since", (row) => (row.since === null ? NONE : duration(row.since)), "time"],
     ["Address", "address", (row) => h("code", {}, row.address)],
     ["Tags", "", (row) => chips(row.tags), "wide"],
@@ -119,6 +123,56 @@ export function scheduleMembers({ leader, members }) {
   return [leader && memberLink(leader), others > 0 && h("small", {}, `${others} on standby`)];
 }
 
+/** @param {Schedule} schedule */
+export function nextRun(schedule) {
+  const { paused, requests, is_retry, next_run, relative, timezone } = schedule;
+  const requested = requests.map(({ by }) => h("small", {}, `A run is requested by ${by}`));
+  if (paused) return [`Paused by ${paused.by}`, h("small", {}, paused.reason), ...requested];
+  if (!next_run) return requested.length ? requested : NONE;
+  const when = `${is_retry ? "retry " : ""}${relative.next_run}`;
+  return [when, " ", h("small", {}, dateTime(next_run, timezone)), ...requested];
+}
+
+/** A mark for each recent run, the newest last. @param {Schedule} schedule */
+function outcomes({ runs }) {
+  if (!runs.length) return NONE;
+  const marks = runs
+    .toReversed()
+    .map(({ outcome, relative }) =>
+      h(`span.square.${tone(outcome)}`, { title: `${outcome} ${relative}` }),
+    );
+  const failed = runs.filter(({ outcome }) => tone(outcome) === "bad").length;
+  const [{ outcome, relative }] = runs;
+  return [
+    h("span.map", { "aria-hidden": "true" }, marks),
+    h("small", {}, `${outcome === "running" ? "started" : outcome} ${relative}`),
+    failed > 0 && h("small", {}, `${failed} of ${runs.length} failed`),
+  ];
+}
+
+/** @param {string} timezone @returns {Table<"runs">} */
+export const runs = (timezone) => ({
+  view: "runs",
+  title: "Recent runs",
+  empty: "",
+  sort: "",
+  key: (row) => `${row.started} ${row.slot}`,
+  columns: [
+    ["Started", "", (row) => [row.relative, " ", h("small", {}, dateTime(row.started, timezone))]],
+    ["Outcome", "", (row) => badge(row.outcome)],
+    ["Duration", "", (row) => (row.duration === null ? NONE : duration(row.duration))],
+    ["Member", "", (row) => row.member || NONE, "wide"],
+    [
+      "Slot",
+      "",
+      (row) =>
+        row.requested_by ? `Requested by ${row.requested_by}` : dateTime(row.slot, timezone),
+      "wide",
+    ],
+    ["Error", "", (row) => row.error ?? NONE, "wide"],
+  ],
+});
+
 /** @type {Table<"schedules">} */
 export const schedules = {
   view: "schedules",
@@ -138,8 +192,8 @@ export const schedules = {
     ],
     ["Status", "urgency", (row) => badge(row.status)],
     ["Runs on", "", scheduleMembers, "wide"],
-    ["Next run", "next_run", (row) => scheduleTime(row, "next_run")],
-    ["Last success", "last_success", (row) => scheduleTime(row, "last_success")],
+    ["Next run", "next_run", nextRun, "wide"],
+    ["Recent runs", "last_success", outcomes],
     [
       "Last failure",
       "last_failure",
@@ -173,18 +227,15 @@ export const changes = {
   key: (row) => `${row.id}`,
   columns: [
     ["Key", "key", (row) => link(["changes", row.key], row.key), "name"],
-    [
-      "Time",
-      "id",
-      (row) => [dateTime(row.time), h("small", {}, `${duration(row.age)} ago`)],
-    ],
+    ["Time", "id", (row) => [dateTime(row.time), h("small", {}, `${duration(row.age)} ago`)]],
     ["Change", "action", (row) => badge(row.action)],
     ["Value", "text", preview, "wide"],
     ["Type", "type", (row) => (row.type ? chips([row.type]) : NONE)],
     [
       "Writer",
       "name",
-      ({ member, name, ...rest }) => (member && name ? memberLink({ ...rest, member, name }) : NONE),
+      ({ member, name, ...rest }) =>
+        member && name ? memberLink({ ...rest, member, name }) : NONE,
       "name",
     ],
   ],

@@ -116,7 +116,7 @@ function signIn() {
   const advice =
     healthFeed.status === 401
       ? "Reload the page, and enter the token from the server's token file as the password."
-      : "Open the URL that cluster-gossip serve printed when it started. Each start has a new token.";
+      : "Open the URL that cluster-gossip serve printed. Each start has a new token.";
   const cause = "The dashboard server has rejected this browser's access token.";
   return [h("h1", {}, "Sign in"), h("p.card", {}, `${cause} ${advice}`)];
 }

@@ -102,7 +102,8 @@ function memberMap(data, findings) {
   const members = data.members.filter(({ status }) => !["left", "replaced"].includes(status));
   // This order makes a zone outage obvious.
   members.sort((a, b) => (a.zone ?? "").localeCompare(b.zone ?? ""));
-  const cell = (/** @type {MemberBrief} */ { member, name, status, zone }) => {
+  const cell = (/** @type {MemberBrief} */ { member, name, zone, ...row }) => {
+    const status = (row.status === "alive" && row.drain) || row.status;
     const attributes = {
       key: member,
       href: href(["members", member]),
@@ -138,12 +139,7 @@ function memberMap(data, findings) {
         groups.get(name)?.missing.map(absent),
       ),
     );
-  return h(
-    "section.card",
-    {},
-    h("h2", {}, "Members"),
-    h("div.groups", {}, names.map(group)),
-  );
+  return h("section.card", {}, h("h2", {}, "Members"), h("div.groups", {}, names.map(group)));
 }
 
 /** @param {Overview} data */

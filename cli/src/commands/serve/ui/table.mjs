@@ -75,14 +75,12 @@ export function table(context, spec, selection) {
       data && pager(data, scope),
     ),
     error && h("p.error", {}, `Cannot update: ${error}`),
-    data?.rows.length
-      ? grid(spec, headings, data.rows)
-      : !error && h("p.empty", {}, placeholder),
+    data?.rows.length ? grid(spec, headings, data.rows) : !error && h("p.empty", {}, placeholder),
   );
 }
 
 /**
- * The first rows of a table, for the overview.
+ * A short table without search or sorting. Nothing if it has no rows.
  * @template {keyof Rows} View
  * @param {Table<View>} spec
  * @param {Excerpt<Rows[View]>} excerpt

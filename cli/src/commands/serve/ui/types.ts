@@ -32,6 +32,8 @@ export interface MemberRef {
 
 export interface MemberBrief extends MemberRef {
   status: string;
+  /** "draining" or "drained". */
+  drain: string | null;
   zone: string | null;
   group: string;
 }
@@ -95,6 +97,24 @@ export interface Endpoint extends MemberRef {
 
 export type ScheduleTime = "running_since" | "next_run" | "last_success" | "last_failure";
 
+export interface Order {
+  by: string;
+  reason: string | null;
+  at: string;
+}
+
+export interface Run {
+  slot: string;
+  started: string;
+  /** The start in words, by the server's clock. */
+  relative: string;
+  duration: number | null;
+  outcome: string;
+  error: string | null;
+  member: string;
+  requested_by: string | null;
+}
+
 export interface Schedule extends Record<ScheduleTime, string | null> {
   key: string;
   expression: string;
@@ -104,6 +124,13 @@ export interface Schedule extends Record<ScheduleTime, string | null> {
   leader: MemberRef | null;
   error: string | null;
   attempts: number;
+  /** Whether the next run repeats a failed slot. */
+  is_retry: boolean;
+  paused: Order | null;
+  resumed: Order | null;
+  requests: Order[];
+  /** The newest run is the first. */
+  runs: Run[];
   /** The times in words, by the server's clock. */
   relative: Record<ScheduleTime, string | null>;
 }
@@ -133,6 +160,8 @@ export interface Rows {
   services: Service;
   endpoints: Endpoint;
   schedules: Schedule;
+  /** Part of a schedule, and not a view of the server. */
+  runs: Run;
   entries: Entry;
   shared: Entry;
   changes: Change;
