@@ -257,7 +257,7 @@ mod tests {
             ("0 0/36 * * *", "write the interval \"36h\""),
             ("0 0 */45 * *", "write the interval \"45d\""),
             ("5M", "write \"5m\" for minutes"),
-            ("1H30M", "write \"1H30m\" for minutes"),
+            ("1h30M", "write \"1h30m\" for minutes"),
             ("1month", "\"@monthly\""),
             ("@every 1y", "\"@yearly\""),
             ("0 22-2 * * *", "write \"22-23,0-2\""),

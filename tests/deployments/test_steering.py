@@ -151,12 +151,13 @@ def test_paused_schedule_runs_only_by_hand_across_a_full_restart(shop):
 
 def test_orders_fail_and_name_a_member_that_does_not_confirm(shop):
     stalled = shop.network.processes[3][0]
-    until("all register the schedule", lambda: len(shop.schedule()["members"]) == 3)
-    stalled.pause()
-    for order in (["drain", "web3"], ["schedules", "pause", "report"]):
-        result = shop.try_cli(*order, "--timeout=5")
+    shop.next_runs(1)
+    for order in (["schedules", "pause", "report"], ["drain", "web3"]):
+        until("all register the schedule", lambda: len(shop.schedule()["members"]) == 3)
+        stalled.pause()
+        result = shop.try_cli("--address", shop.network.address(CLIENT), *order)
         assert result.returncode == 4 and "web3/" in result.stderr, result.stderr
-    stalled.resume()
+        stalled.resume()
     shop.cli("drain", "web3")
 
 

@@ -1,7 +1,7 @@
 //! `drain` and `undrain`: take members out of service while they keep running, and put them back.
 
 use std::collections::BTreeSet;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use clap::Args;
 use cluster_gossip::{DRAIN_PREFIX, DrainState, EndpointState, Node, Order, ServiceEndpoint};
@@ -96,6 +96,18 @@ fn caveats(node: &Node, target: &str, affected: &BTreeSet<String>) -> Outcome<Ve
     }
     let drains = node.drains()?;
     let is_drained = |id: &str| drains.iter().flat_map(|it| &it.members).any(|it| it.0 == id);
+    let (named, others): (Vec<_>, Vec<_>) =
+        node.members()?.into_iter().partition(|member| affected.contains(member.id()));
+    let is_host = named.iter().any(|member| member.name().starts_with(&format!("{target}/")));
+    for other in others.iter().filter(|it| is_host && !is_drained(it.id()) && !is_transient(it)) {
+        let ip = other.address().ip();
+        if !ip.is_loopback() && named.iter().any(|member| member.address().ip() == ip) {
+            let name = other.name();
+            all.push(format!(
+                "{name:?} has the same address, but is not drained; drain {ip} for it"
+            ));
+        }
+    }
     for election in node.elections()? {
         let mut candidates = election.candidates.iter().map(|(member, _)| member.id());
         if candidates.clone().any(|id| affected.contains(id)) && candidates.all(is_drained) {
@@ -122,7 +134,12 @@ pub fn drain(options: &Options, out: &mut Output, new: &NewDrain) -> Outcome {
     }
     let order = orders::new(&witness, Order::DRAIN, new.reason.as_deref())?;
     orders::store(access, &witness, (&[DRAIN_PREFIX, &target].concat(), &order), new.time)?;
+    let stored_at = Instant::now();
     let pending = || {
+        // A short drain may end before its confirmation.
+        if new.time.is_some_and(|time| stored_at.elapsed() >= time) {
+            return Ok(Pending::new());
+        }
         let why = |(id, state)| match state {
             DrainState::Active => Some((id, SILENT)),
             DrainState::Draining => Some((id, "has withdrawn its endpoints, but still runs a job")),

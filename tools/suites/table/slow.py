@@ -115,6 +115,13 @@ def deployments() -> list[Step]:
             "app-servers",
             "README.md docs/services.md",
         ),
+        python(
+            "steering",
+            f"{test}steering.py",
+            "build-cli",
+            "namespaces",
+            "tests/deployments/services/",
+        ),
         python("flags-service", f"{test}flags_service.py", "build", "app-servers", "examples/"),
         python(
             "reloads", f"{test}reloads.py", "build", "app-servers node pm2", f"{NODE} examples/"

@@ -237,6 +237,7 @@ impl Step<'_> {
 
     fn write(&mut self, mut record: ScheduleRecord) {
         record.retry = self.schedule.next_attempt(&record);
+        runs::trim(&mut record, self.store.settings().max_value_size / 2);
         let is_new = self.memory.written.replace(record.clone()).as_ref() != Some(&record);
         if self.store.schedule_record(self.now, &self.seat.name).as_ref() == Some(&record) {
             return;

@@ -19,6 +19,14 @@ pub(super) fn add(record: &mut ScheduleRecord, run: RunRecord) {
     runs.extend(latest);
 }
 
+/// Drops old runs until the record has at most `size_max` bytes, or only its latest run. A record
+/// that is too large to share would repeat slots.
+pub(super) fn trim(record: &mut ScheduleRecord, size_max: usize) {
+    while record.runs.len() > 1 && record.clone().encode().len() > size_max {
+        record.runs.remove(0);
+    }
+}
+
 /// Sets the outcome of the open run of `slot`.
 pub(super) fn end(record: &mut ScheduleRecord, slot: i64, error: Option<&str>, now: i64) {
     if let Some(run) = record.runs.iter_mut().rfind(|run| run.is_open() && run.slot == slot) {
@@ -61,5 +69,7 @@ mod tests {
         (22..=40).for_each(|slot| run(slot, "", None));
         let slots = Vec::from_iter(record.runs.iter().map(|run| run.slot));
         assert_eq!(slots, [17, 18, 19, 20, 21, 36, 37, 38, 39, 40]);
+        trim(&mut record, 400);
+        assert!(record.runs.last().unwrap().slot == 40 && record.encode().len() <= 400);
     }
 }
