@@ -32,6 +32,7 @@ pub const SECTIONS: [&str; 27] = [
     "leader_job",
     "schedules",
     "services",
+    "discovery",
     "shared",
     "messages",
     "requests",

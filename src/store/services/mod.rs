@@ -5,10 +5,13 @@
 //!
 //! Locks: the list of registrations, then one registration, then those of a write.
 
+mod cache;
 mod demand;
 mod discovery;
 mod exit;
 mod health;
+pub(crate) mod offer;
+mod published;
 #[cfg(test)]
 mod report_tests;
 mod state_age;
@@ -45,7 +48,7 @@ pub(super) struct Services {
     registrations: Mutex<Vec<Arc<Registration>>>,
     /// The node's shutdown has begun, so no endpoint is published any more.
     is_stopping: AtomicBool,
-    clients: discovery::Clients,
+    clients: cache::Cache,
 }
 
 /// One endpoint of this node.
@@ -65,6 +68,8 @@ struct State {
     published: Option<(EndpointState, String, String)>,
     withdrawal: Option<Withdrawal>,
     is_ended: bool,
+    /// Clients fail open only to an endpoint that has been published as healthy.
+    was_healthy: bool,
 }
 
 /// When an endpoint was withdrawn for good.
@@ -116,6 +121,7 @@ impl Store {
             published: None,
             withdrawal: is_stopping.then_some(Withdrawal { at: now, seq: None }),
             is_ended: false,
+            was_healthy: false,
         });
         let registration = Arc::new(Registration { name: name.to_owned(), address, state });
         self.publish_endpoint(now, &registration, &mut registration.state.lock())?;
@@ -229,11 +235,12 @@ impl Store {
             let (type_url, value) = value::encode(Plain::Text(endpoint));
             self.set(now, &key, SetRequest::if_changed(type_url, &value))?;
             self.delete_reserved(now, &state_key)?;
+            state.was_healthy = true;
             self.log(Level::Info, TARGET, || {
                 format!("the service {} is published as {}", shown(&of.name), shown(endpoint))
             });
         } else {
-            let text = format!("{}\n{endpoint}\n{reason}", health.word());
+            let text = published::state_text(health, endpoint, reason, state.was_healthy);
             let since = self.state_start(now, &state_key, health);
             self.set_reserved_text(since, &state_key, Some(&text))?;
             self.delete_reserved(now, &key)?;

@@ -122,6 +122,13 @@ def deployments() -> list[Step]:
             "namespaces",
             "tests/deployments/services/",
         ),
+        python(
+            "failover",
+            f"{test}failover.py",
+            "build-go",
+            "node namespaces",
+            f"tests/deployments/failover/ {GO} {NODE}",
+        ),
         python("flags-service", f"{test}flags_service.py", "build", "app-servers", "examples/"),
         python(
             "reloads", f"{test}reloads.py", "build", "app-servers node pm2", f"{NODE} examples/"
@@ -171,6 +178,7 @@ def manual() -> list[Step]:
             f"{shown} bindings/csharp/",
         ),
         python("agent-page", f"{test}agent_page.py", "build build-rust", "nginx namespaces", shown),
+        python("router", f"{test}router.py", "build-go", "embedding", shown),
         python("testing-page", f"{test}testing_page.py", "build-go", "node", shown),
         python("examples", f"{test}examples.py", "build-go build-csharp build-rust", "node", shown),
         replace(
