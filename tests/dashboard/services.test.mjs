@@ -47,13 +47,16 @@ describe("services", { concurrency: 3 }, () => {
   });
 
   drill("database outage", async (lab, nodes) => {
-    let isUp = false;
+    let isUp = true;
     const query = () => assert(isUp, "<b>database</b> is down");
     for (const [i, node] of nodes.entries()) {
       node.registerService("<i>web</i>", `http://:8${i}`, { check: query, probe: false });
       node.schedule("<i>invoices</i>", "2s", query);
     }
+    await lab.shows("tr", "<i>web</i>", "2 of 2");
+    isUp = false;
     await lab.shows(".finding", "<i>web</i>", "fail open", "<b>database</b>", "shared dependency");
+    assert((await (await lab.fetch("/api/services")).json())[0].fails_open);
     await lab.shows(".finding", "Schedule is failing", "<i>invoices</i>", "<b>database</b>");
     await lab.screenshot("outage");
     await lab.page.click("text=View schedule");

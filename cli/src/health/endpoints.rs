@@ -19,9 +19,14 @@ pub fn is_healthy(endpoint: &ServiceEndpoint) -> bool {
     endpoint.state == EndpointState::Healthy
 }
 
-/// Whether clients use the unhealthy endpoints, because there is no other.
-pub fn fails_open(endpoints: &[ServiceEndpoint]) -> bool {
+fn are_all_unhealthy(endpoints: &[ServiceEndpoint]) -> bool {
     endpoints.iter().any(is_unhealthy) && !endpoints.iter().any(is_healthy)
+}
+
+/// Whether clients use unhealthy endpoints, because there is no other. They never use an endpoint
+/// whose check has not passed once.
+pub fn fails_open(endpoints: &[ServiceEndpoint]) -> bool {
+    are_all_unhealthy(endpoints) && endpoints.iter().any(|it| is_unhealthy(it) && it.was_healthy)
 }
 
 pub(super) fn examine(
@@ -30,7 +35,7 @@ pub(super) fn examine(
 ) -> Vec<Finding> {
     let mut findings = Vec::new();
     for (name, endpoints) in services {
-        let is_down = fails_open(endpoints);
+        let is_down = are_all_unhealthy(endpoints);
         let of_one = |endpoint: &ServiceEndpoint| match is_down && is_unhealthy(endpoint) {
             true => None,
             false => of_endpoint(directory, name, endpoint),
@@ -75,7 +80,7 @@ fn of_endpoint(directory: &Directory, service: &str, of: &ServiceEndpoint) -> Op
     Some(Finding::new(kind, title, &of.member, text, remedy).with_severity(severity))
 }
 
-/// One finding for a service that [`fails_open`], because its endpoints probably share a cause.
+/// One finding for all unhealthy endpoints of a service, because they probably share a cause.
 fn of_service(directory: &Directory, name: &str, endpoints: &[ServiceEndpoint]) -> Finding {
     let mut by_reason = BTreeMap::<&str, Vec<&str>>::new();
     for endpoint in endpoints.iter().filter(|endpoint| is_unhealthy(endpoint)) {
@@ -83,8 +88,12 @@ fn of_service(directory: &Directory, name: &str, endpoints: &[ServiceEndpoint]) 
         members.push(directory.display_name(&endpoint.member));
     }
     let reasons = by_reason.iter().map(|(why, members)| format!("{} ({why})", first_of(members)));
+    let effect = match fails_open(endpoints) {
+        true => "so clients fail open and call the unhealthy ones",
+        false => "and none has ever been healthy, so clients have nothing to call",
+    };
     let text = format!(
-        "\"{name}\" has no healthy endpoint, so clients fail open and call the unhealthy ones: {}",
+        "\"{name}\" has no healthy endpoint, {effect}: {}",
         first_of(&reasons.collect::<Vec<_>>())
     );
     let remedy = match endpoints.iter().any(|each| each.state == EndpointState::Failing) {

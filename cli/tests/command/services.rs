@@ -49,9 +49,12 @@ fn failing_endpoints_are_one_finding_until_an_endpoint_is_healthy() {
     let _registered = [register(&a, 81, &is_up[0]), register(&b, 82, &is_up[1])];
     let (_server, address, signed_in) = serve(&seed, &[]);
     let down = only_finding(&address, &signed_in, "service_down");
-    assert!(has(&down["text"], "fail open") && has(&down["remedy"], "shared dependency"), "{down}");
+    assert!(
+        has(&down["text"], "nothing to call") && has(&down["remedy"], "shared dependency"),
+        "{down}"
+    );
     assert_eq!((&down["culprit"], &down["member"]), (&"web".into(), &Value::Null));
-    assert_eq!(get(&address, &signed_in, "/api/services")[0]["fails_open"], true);
+    assert_eq!(get(&address, &signed_in, "/api/services")[0]["fails_open"], false);
 
     is_up[0].store(true, Relaxed);
     let one = only_finding(&address, &signed_in, "endpoint_failing");

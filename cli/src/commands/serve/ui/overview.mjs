@@ -14,13 +14,15 @@ const SHORTAGES_MAX = 6;
 
 /** @param {Context} context */
 export function overview(context) {
-  const { data } = context.overview();
+  const [{ data }, { findings }] = [context.overview(), context.health];
   return [
     headline(context.health, data && shortages(data)),
-    ...findingCards(context.health.findings),
+    ...findingCards(findings.filter(({ severity }) => severity !== "notice")),
     data && summaryTable(lists.services, data.services),
     data && summaryTable(lists.schedules, data.schedules),
-    data && memberMap(data, context.health.findings),
+    // A lasting notice must not push the services off the first screen.
+    ...findingCards(findings.filter(({ severity }) => severity === "notice")),
+    data && memberMap(data, findings),
     data && tiles(data),
     data && h("div.columns", {}, recentEvents(data), propagation(data)),
   ];
