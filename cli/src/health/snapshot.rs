@@ -9,7 +9,7 @@ use super::endpoints::is_healthy;
 use super::finding::Finding;
 use super::groups::Group;
 
-/// While the cluster is unreachable, everything but the findings and groups is the last known state.
+/// While the cluster is unreachable, only the findings and groups are current.
 #[derive(Clone, Default)]
 pub struct Snapshot {
     /// The most severe finding is the first.
