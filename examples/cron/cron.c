@@ -19,8 +19,9 @@ static const char *report(gossip_watch job, const char *path, uint64_t term) {
         return "cannot read the slot";
     FILE *file = fopen(path, "a");
     if (!file) return "cannot open the file";
-    const int written = fprintf(file, "report from %" PRId64 " to %" PRId64 " in term %" PRIu64 "\n",
-                                since_ms / 1000, slot_ms / 1000, term);
+    const int written =
+        fprintf(file, "report from %" PRId64 " to %" PRId64 " in term %" PRIu64 "\n",
+                since_ms / 1000, slot_ms / 1000, term);
     return fclose(file) != 0 || written < 0 ? "cannot write to the file" : NULL;
 }
 

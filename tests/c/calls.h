@@ -156,11 +156,11 @@ static inline gossip_status notify_with_new(gossip_queue it, int is_source) {
     X(gossip_unsubscribe, return gossip_unsubscribe(it))
 
 /* The calls of services and schedules. */
-#define WATCH_CALLS(X)                                                   \
-    X(gossip_term_slot, OUT_NUMBER(int64_t, gossip_term_slot(it, &out))) \
-    X(gossip_term_since, OUT_NUMBER(int64_t, gossip_term_since(it, &out))) \
+#define WATCH_CALLS(X)                                                                 \
+    X(gossip_term_slot, OUT_NUMBER(int64_t, gossip_term_slot(it, &out)))               \
+    X(gossip_term_since, OUT_NUMBER(int64_t, gossip_term_since(it, &out)))             \
     X(gossip_schedule_run_now, OUT_NUMBER(int64_t, gossip_schedule_run_now(it, &out))) \
-    X(gossip_service_report, return gossip_service_report(it, "", 0))    \
+    X(gossip_service_report, return gossip_service_report(it, "", 0))                  \
     X(gossip_service_withdraw, return gossip_service_withdraw(it))
 
 #define DEFINE_CONFIG(name, ...)                           \

@@ -141,9 +141,9 @@ namespace ClusterGossip.Tests
         {
             Node node = Open();
             TaskCompletionSource<ScheduledRun> ran = new TaskCompletionSource<ScheduledRun>();
-            node.Schedule("job", "@yearly", (_, _) => Task.CompletedTask).Dispose();
-            using GossipSchedule job =
-                node.Schedule("job", "@yearly", (run, _) => Task.FromResult(ran.TrySetResult(run)));
+            node.Schedule("job", "@yearly", (run, token) => Task.CompletedTask).Dispose();
+            using GossipSchedule job = node.Schedule("job", "@yearly",
+                (run, token) => Task.FromResult(ran.TrySetResult(run)));
             DateTimeOffset slot = job.RunNow();
             await InTime(ran.Task);
             ScheduledRun first = await ran.Task;

@@ -21,8 +21,8 @@ export declare class ScheduledJob {
     private readonly job;
     private readonly ended;
     /**
-     * Requests one extra run on the schedule's leader, even during a pause, and returns its slot. It
-     * does not wait for the run, which is not retried and does not advance the schedule.
+     * Requests one extra run on the schedule's leader, even during a pause, and returns its slot.
+     * It does not wait for the run, which is not retried and does not advance the schedule.
      */
     runNow(): Date;
     /** Starts no further run on this node. Resolves when a running slot has returned. */

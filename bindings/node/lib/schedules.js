@@ -63,8 +63,8 @@ class ScheduledJob {
         this.ended = (0, leader_1.runTerms)(node, job, "schedule", { signal }, runSlot).catch(changes_1.warn);
     }
     /**
-     * Requests one extra run on the schedule's leader, even during a pause, and returns its slot. It
-     * does not wait for the run, which is not retried and does not advance the schedule.
+     * Requests one extra run on the schedule's leader, even during a pause, and returns its slot.
+     * It does not wait for the run, which is not retried and does not advance the schedule.
      */
     runNow() {
         return new Date(c.gossip_schedule_run_now(this.job));

@@ -53,8 +53,8 @@ export class ScheduledJob {
   }
 
   /**
-   * Requests one extra run on the schedule's leader, even during a pause, and returns its slot. It
-   * does not wait for the run, which is not retried and does not advance the schedule.
+   * Requests one extra run on the schedule's leader, even during a pause, and returns its slot.
+   * It does not wait for the run, which is not retried and does not advance the schedule.
    */
   runNow(): Date {
     return new Date(c.gossip_schedule_run_now(this.job));

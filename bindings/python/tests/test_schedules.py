@@ -34,9 +34,7 @@ def test_run_goes_only_to_a_required_parameter_or_one_named_run(node):
     for name, slot in slots.items():
         days, run = got[name]
         assert (days, run.slot) == (30, slot)
-        assert run.since == slot.replace(
-            month=1, day=1, hour=0, minute=0, second=0, microsecond=0
-        )
+        assert run.since == slot.replace(month=1, day=1, hour=0, minute=0, second=0, microsecond=0)
 
 
 def test_exit_status_decides_the_outcome_and_never_ends_the_event_loop(node):

@@ -62,7 +62,8 @@ pub struct Run<'a> {
     /// The time for which the run was scheduled. A repeated run has the same slot, so use it as an
     /// idempotency key.
     pub slot: SystemTime,
-    /// The last successful slot. Missed slots become one run, so cover the time from here to `slot`.
+    /// The last successful slot. Missed slots become one run, so cover the time from here to
+    /// `slot`.
     pub since: SystemTime,
     /// The lease: its term is a fencing token, and its end tells the run to stop.
     pub lead: Lead<'a>,

@@ -105,7 +105,7 @@ impl Store {
         }
     }
 
-    /// The stopped seat that still holds the election `name`, unless another seat is waiting for it.
+    /// The stopped seat that still holds the election `name`, unless it has a successor.
     pub(crate) fn stopped_seat(&self, name: &str) -> Option<Arc<Seat>> {
         self.all_seats().into_iter().find(|seat| {
             let state = seat.state.lock();
