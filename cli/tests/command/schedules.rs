@@ -27,7 +27,9 @@ fn paused_schedule_runs_only_by_hand_and_makes_up_nothing() {
     let paused = status();
     assert!(paused["status"] == "paused" && paused["next_run"].is_null(), "{paused}");
     assert!(paused["paused"]["by"] == author && paused["paused"]["reason"] == "audit", "{paused}");
-    assert!(text(&["-a", &seed, "metrics"]).contains("_schedule_paused{schedule=\"report\"} 1"));
+    let (metrics, series) =
+        (text(&["-a", &seed, "metrics"]), "cluster_gossip_schedule_paused{schedule=\"report\"");
+    assert!(metrics.lines().any(|it| it.starts_with(series) && it.ends_with(" 1")), "{metrics}");
     let folder = Folder::new("pause");
     assert_eq!(json(&["-a", &seed, "backup", &folder.path("b.json"), "--json"])["values"], 0);
 
