@@ -668,6 +668,16 @@ gossip_status gossip_metrics_get(gossip_node node, gossip_table **out);
 gossip_status gossip_metrics_series(gossip_node node, gossip_table **out);
 
 
+/* ---- the error that ends an application ---- */
+
+// Reports the error that is ending the application. Call it before gossip_withdraw or
+// gossip_leave, or else the dashboard shows this node's services and schedules as stopped.
+//
+// Does nothing if the node has no service or schedule, or if its shutdown has already begun.
+// Credentials in the error are masked.
+gossip_status gossip_exit_error(gossip_node node, const void *error, size_t error_len);
+
+
 /* ---- cluster: bans, and the host's statistics ---- */
 
 // Bans a member id (it ends at its NUL) from the cluster, until a member lifts the ban.
@@ -2118,6 +2128,20 @@ gossip_status gossip_watch_schedule(gossip_node node,
 //
 // GOSSIP_ERR_INVALID_ARGUMENT: the watch is not a schedule, or has not had a run.
 gossip_status gossip_term_slot(gossip_watch job, int64_t *slot_ms);
+
+// Reads the last successful slot before that run, in milliseconds since the Unix epoch. Missed
+// slots become one run, so a run must cover the time from here to its slot.
+//
+// GOSSIP_ERR_INVALID_ARGUMENT: the watch is not a schedule, or has not had a run.
+gossip_status gossip_term_since(gossip_watch job, int64_t *since_ms);
+
+// Requests one extra run of a schedule, even during a pause, and returns its slot, which is the
+// current time. It does not wait for the run, which happens on the schedule's leader. The run is
+// not retried, and does not advance the schedule.
+//
+// GOSSIP_ERR_CLOSED: the watch is not a schedule, or was stopped. GOSSIP_ERR_LIMIT: 16 requested
+// runs have not finished. The other errors are those of gossip_share.
+gossip_status gossip_schedule_run_now(gossip_watch job, int64_t *slot_ms);
 
 
 /* ---- services: endpoints that are published while they are healthy ---- */

@@ -74,6 +74,8 @@ package clustergossip
 // #cgo nocallback shim_metrics_get
 // #cgo noescape shim_metrics_series
 // #cgo nocallback shim_metrics_series
+// #cgo noescape shim_exit_error
+// #cgo nocallback shim_exit_error
 // #cgo noescape shim_ban
 // #cgo nocallback shim_ban
 // #cgo noescape shim_ban_with
@@ -224,6 +226,10 @@ package clustergossip
 // #cgo nocallback shim_watch_schedule
 // #cgo noescape shim_term_slot
 // #cgo nocallback shim_term_slot
+// #cgo noescape shim_term_since
+// #cgo nocallback shim_term_since
+// #cgo noescape shim_schedule_run_now
+// #cgo nocallback shim_schedule_run_now
 // #cgo noescape shim_service_register
 // #cgo nocallback shim_service_register
 // #cgo noescape shim_service_next_check
@@ -550,6 +556,12 @@ func gossip_metrics_get(node nodeID) ([]row, error) {
 func gossip_metrics_series(node nodeID) ([]row, error) {
 	result := C.shim_metrics_series(node.c())
 	return takeTable(&result)
+}
+
+// Reports the error that is ending the application.
+func gossip_exit_error(node nodeID, error []byte) error {
+	result := C.shim_exit_error(node.c(), byteChars(error), C.size_t(len(error)))
+	return failure(&result)
 }
 
 // Bans a member id (it ends at its NUL) from the cluster, until a member lifts the ban.
@@ -1095,6 +1107,21 @@ func gossip_watch_schedule(node nodeID, name string, expression string,
 func gossip_term_slot(job watchID) (int64, error) {
 	var slotMS C.int64_t
 	result := C.shim_term_slot(job.c(), &slotMS)
+	return int64(slotMS), failure(&result)
+}
+
+// Reads the last successful slot before that run, in milliseconds since the Unix epoch.
+func gossip_term_since(job watchID) (int64, error) {
+	var sinceMS C.int64_t
+	result := C.shim_term_since(job.c(), &sinceMS)
+	return int64(sinceMS), failure(&result)
+}
+
+// Requests one extra run of a schedule, even during a pause, and returns its slot, which is the
+// current time.
+func gossip_schedule_run_now(job watchID) (int64, error) {
+	var slotMS C.int64_t
+	result := C.shim_schedule_run_now(job.c(), &slotMS)
 	return int64(slotMS), failure(&result)
 }
 

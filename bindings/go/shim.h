@@ -428,6 +428,16 @@ static inline shim_result shim_metrics_series(gossip_node node)
     return result;
 }
 
+static inline shim_result shim_exit_error(gossip_node node, const char *error, size_t error_len)
+{
+    shim_result result = {0};
+    if (result.status == GOSSIP_OK) {
+        result.status = gossip_exit_error(node, error, error_len);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
+    return result;
+}
+
 static inline shim_result shim_ban(gossip_node node, const char *member, size_t member_len)
 {
     shim_result result = {0};
@@ -1374,6 +1384,26 @@ static inline shim_result shim_term_slot(gossip_watch job, int64_t *slot_ms)
     shim_result result = {0};
     if (result.status == GOSSIP_OK) {
         result.status = gossip_term_slot(job, slot_ms);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
+    return result;
+}
+
+static inline shim_result shim_term_since(gossip_watch job, int64_t *since_ms)
+{
+    shim_result result = {0};
+    if (result.status == GOSSIP_OK) {
+        result.status = gossip_term_since(job, since_ms);
+        if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
+    }
+    return result;
+}
+
+static inline shim_result shim_schedule_run_now(gossip_watch job, int64_t *slot_ms)
+{
+    shim_result result = {0};
+    if (result.status == GOSSIP_OK) {
+        result.status = gossip_schedule_run_now(job, slot_ms);
         if (result.status) shim_keep_message(&result, gossip_last_error(result.status));
     }
     return result;

@@ -180,6 +180,7 @@ groups:
       - alert: GossipScheduleFailing
         expr: >-
           max by (job, schedule) (cluster_gossip_schedule_failing) == 1
+          unless on (job, schedule) cluster_gossip_schedule_paused == 1
           or max by (job) (cluster_gossip_schedules_failing) > 0
           unless on (job) cluster_gossip_schedule_failing
         for: 2m
@@ -206,7 +207,8 @@ groups:
     rules:
       - alert: GossipProblem
         expr: >-
-          cluster_gossip_finding{level="problem",kind!~"endpoint_.*|service_down|schedule_.*"}
+          cluster_gossip_finding{level="problem",
+          kind!~"endpoint_.*|service_down|schedule_(failing|overdue)"}
           and on (job, instance, level) min_over_time(cluster_gossip_findings[2m]) > 0
           and on (job, instance, level) cluster_gossip_findings offset 2m
         labels: { severity: critical }

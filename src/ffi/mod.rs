@@ -28,6 +28,7 @@ pub mod config_load;
 pub mod discovery;
 pub mod entries;
 pub mod events;
+pub mod exit;
 pub mod journal;
 pub mod leader;
 pub mod leader_job;

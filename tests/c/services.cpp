@@ -245,6 +245,21 @@ TEST(failed_run_is_reported_and_the_destructor_waits_for_a_run) {
     CHECK_SOON(output.has("no database"));
 }
 
+TEST(schedule_runs_on_request) {
+    std::atomic<bool> has_run{false};
+    auto node = join();
+    std::chrono::system_clock::time_point slot, since;
+    const auto job = node.try_schedule("job", 24h * 365, [&](const cg::scheduled_run &run) {
+        slot = run.slot;
+        since = run.since;
+        has_run = true;
+    });
+    const auto requested = job->try_run_now();
+    CHECK_SOON(has_run.load());
+    CHECK(requested && slot == *requested);
+    CHECK(since == slot - (slot.time_since_epoch() % (24h * 365)));
+}
+
 TEST(run_outlasts_the_withdrawal_and_is_awaited_by_close) {
     std::atomic<int> runs{0};
     std::atomic<bool> has_finished{false};
@@ -262,6 +277,20 @@ TEST(run_outlasts_the_withdrawal_and_is_awaited_by_close) {
 #if CLUSTER_GOSSIP_EXCEPTIONS
 // NOLINTNEXTLINE(bugprone-std-exception-baseclass): the binding must survive any type
 [[noreturn]] void throw_unknown() { throw 7; }
+
+TEST(exception_that_destroys_the_node_is_reported) {
+    const auto peer = join();
+    std::string id;
+    try {
+        auto server = join(*peer.try_address());
+        id = server.id();
+        const auto web = server.try_register_service("web", "queue-7");
+        CHECK_SOON(is_published(peer));
+        throw std::runtime_error("expected by the test");
+    } catch (const std::runtime_error &) {
+        CHECK_SOON(!peer.try_read_journal(id, "cluster:exit")->empty());
+    }
+}
 
 TEST(exceptions_of_checks_and_handlers_are_reported) {
     const captured_stderr output;
@@ -324,8 +353,10 @@ int main() {
     RUN(forked_child_destroys_registration_and_job_without_waiting);
     RUN(handlers_get_sigterm_once_and_after_the_withdrawal);
     RUN(schedule_refuses_bad_arguments_at_the_call);
+    RUN(schedule_runs_on_request);
     RUN(failed_run_is_reported_and_the_destructor_waits_for_a_run);
 #if CLUSTER_GOSSIP_EXCEPTIONS
+    RUN(exception_that_destroys_the_node_is_reported);
     RUN(exceptions_of_checks_and_handlers_are_reported);
     RUN(leader_job_is_retried_unless_that_is_off);
 #endif

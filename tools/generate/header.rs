@@ -14,6 +14,7 @@ pub const SECTIONS: [&str; 27] = [
     "config",
     "config_load",
     "node",
+    "exit",
     "cluster",
     "state",
     "entries",

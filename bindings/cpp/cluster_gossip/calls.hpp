@@ -339,6 +339,14 @@ gossip_metrics_series(gossip_node node) {
     return owned<gossip_table>(c_out);
 }
 
+/// Reports the error that is ending the application.
+inline result<void>
+gossip_exit_error(gossip_node node, bytes_view error) {
+    const auto status = CLUSTER_GOSSIP_C(gossip_exit_error)(node, data(error), length(error));
+    if (status != GOSSIP_OK) return last_error(status);
+    return {};
+}
+
 /// Bans a member id (it ends at its NUL) from the cluster, until a member lifts the ban.
 inline result<void>
 gossip_ban(gossip_node node, const c_string &member) {
@@ -1133,6 +1141,25 @@ inline result<std::int64_t>
 gossip_term_slot(gossip_watch job) {
     std::int64_t c_slot_ms{};
     const auto status = CLUSTER_GOSSIP_C(gossip_term_slot)(job, &c_slot_ms);
+    if (status != GOSSIP_OK) return last_error(status);
+    return c_slot_ms;
+}
+
+/// Reads the last successful slot before that run, in milliseconds since the Unix epoch.
+inline result<std::int64_t>
+gossip_term_since(gossip_watch job) {
+    std::int64_t c_since_ms{};
+    const auto status = CLUSTER_GOSSIP_C(gossip_term_since)(job, &c_since_ms);
+    if (status != GOSSIP_OK) return last_error(status);
+    return c_since_ms;
+}
+
+/// Requests one extra run of a schedule, even during a pause, and returns its slot, which is the
+/// current time.
+inline result<std::int64_t>
+gossip_schedule_run_now(gossip_watch job) {
+    std::int64_t c_slot_ms{};
+    const auto status = CLUSTER_GOSSIP_C(gossip_schedule_run_now)(job, &c_slot_ms);
     if (status != GOSSIP_OK) return last_error(status);
     return c_slot_ms;
 }

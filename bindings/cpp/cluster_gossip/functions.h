@@ -54,6 +54,7 @@
     X(gossip_metrics) \
     X(gossip_metrics_get) \
     X(gossip_metrics_series) \
+    X(gossip_exit_error) \
     X(gossip_ban) \
     X(gossip_ban_with) \
     X(gossip_unban) \
@@ -187,6 +188,8 @@
     X(gossip_stop_jobs) \
     X(gossip_watch_schedule) \
     X(gossip_term_slot) \
+    X(gossip_term_since) \
+    X(gossip_schedule_run_now) \
     X(gossip_service_register) \
     X(gossip_service_next_check) \
     X(gossip_service_report) \

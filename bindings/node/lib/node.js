@@ -41,6 +41,7 @@ const cluster_1 = require("./cluster");
 const config_1 = require("./config");
 const convert_1 = require("./convert");
 const errors_1 = require("./errors");
+const exit_error_1 = require("./exit-error");
 const c = __importStar(require("./generated/calls"));
 const k = __importStar(require("./generated/constants"));
 const leader_1 = require("./leader");
@@ -54,6 +55,7 @@ const wait_1 = require("./wait");
 exports.openNodes = new Map();
 /** @internal By handle, what to call after a node has closed. */
 exports.closeHooks = new Map();
+(0, exit_error_1.reportFailedExit)(exports.openNodes);
 // On other platforms the library leaves by itself, after all of the program's exit handlers.
 if (process.platform === "win32") {
     process.on("exit", listener_1.releaseAllLoops);
@@ -116,7 +118,7 @@ class Node extends cluster_1.AttachedNode {
      * Runs `work` on one node of the cluster at each time that `when` names: a cron expression such
      * as "0 3 * * *", or an interval such as "30s" or a number of milliseconds. Returns immediately.
      *
-     * Each slot runs at least once. A failed run is retried, and missed slots become one run.
+     * A failed run is retried. Missed slots become one run, for the time from `since` to `slot`.
      */
     schedule(name, when, work, options = {}) {
         return new schedules_1.ScheduledJob(this.handle, name, when, work, options);

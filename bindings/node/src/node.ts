@@ -3,6 +3,7 @@ import { AttachedNode } from "./cluster";
 import { asPairs, open, snakeCase, type Sources } from "./config";
 import { cStrings, millis, named } from "./convert";
 import { attempt, GossipError, tolerate } from "./errors";
+import { reportFailedExit } from "./exit-error";
 import * as c from "./generated/calls";
 import * as k from "./generated/constants";
 import type { LiveSettings, Settings } from "./generated/settings";
@@ -25,6 +26,7 @@ import { WAIT_OPTIONS, waitFor, type WaitOptions } from "./wait";
 export const openNodes = new Map<number, Node>();
 /** @internal By handle, what to call after a node has closed. */
 export const closeHooks = new Map<number, () => void>();
+reportFailedExit(openNodes);
 // On other platforms the library leaves by itself, after all of the program's exit handlers.
 if (process.platform === "win32") {
   process.on("exit", releaseAllLoops);
@@ -95,7 +97,7 @@ export class Node extends AttachedNode {
    * Runs `work` on one node of the cluster at each time that `when` names: a cron expression such
    * as "0 3 * * *", or an interval such as "30s" or a number of milliseconds. Returns immediately.
    *
-   * Each slot runs at least once. A failed run is retried, and missed slots become one run.
+   * A failed run is retried. Missed slots become one run, for the time from `since` to `slot`.
    */
   schedule(
     name: string,

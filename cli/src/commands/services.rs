@@ -1,25 +1,26 @@
-//! `services` and `schedules`: list what the applications have registered, and its health.
+//! `services`: lists the endpoints that the applications have registered, and their health.
 
-use cluster_gossip::ScheduleStatus;
+use std::time::Duration;
 
 use crate::failure::{Failure, Outcome};
+use crate::health::applications::Applications;
 use crate::options::Options;
 use crate::output::directory::Directory;
-use crate::output::schedules::{self, relative};
 use crate::output::{Output, services, time};
 use crate::session::access::observer;
 
 /// Lists the endpoints of all services, or of the service `only`.
 pub fn services(options: &Options, out: &mut Output, only: Option<&str>) -> Outcome {
     let node = observer(&options.access)?;
-    let (mut all, directory) = (node.services()?, Directory::read(&node)?);
+    let mut all = Applications::read(&node)?.running().services.clone();
+    let directory = Directory::read(&node)?;
     all.retain(|name, _| only.is_none_or(|only| only == name));
     if out.is_json() {
         out.json(&all.iter().map(|(name, each)| services::json(&directory, name, each)).collect())?;
     } else if !all.is_empty() {
         let mut rows = Vec::new();
-        for (name, endpoints) in &all {
-            rows.extend(endpoints.iter().map(|each| {
+        for (name, service) in &all {
+            rows.extend(service.endpoints.iter().map(|each| {
                 [
                     name.clone(),
                     each.endpoint.clone(),
@@ -29,39 +30,24 @@ pub fn services(options: &Options, out: &mut Output, only: Option<&str>) -> Outc
                     each.reason.clone(),
                 ]
             }));
+            rows.extend(service.lost.iter().map(|lost| {
+                let member = directory.label_as(&lost.member, &lost.name);
+                let since = time(Duration::from_secs_f64(lost.age));
+                [name.clone(), "-".into(), member, lost.state().into(), since, lost.reason()]
+            }));
+            if service.expected() == 0 && service.is_down() {
+                let (none, reason) = (|| "-".to_owned(), service.problem().unwrap_or_default());
+                rows.push([name.clone(), none(), none(), "down".into(), none(), reason]);
+            }
         }
         rows.sort();
         out.table(["SERVICE", "ENDPOINT", "MEMBER", "STATE", "SINCE", "REASON"], &rows)?;
     }
-    if all.is_empty() { Err(not_found("service", only)) } else { Ok(()) }
+    let is_registered = all.values().any(|service| !service.endpoints.is_empty());
+    if is_registered { Ok(()) } else { Err(not_found("service", only)) }
 }
 
-/// Lists all schedules, or the schedule `only`.
-pub fn schedules(options: &Options, out: &mut Output, only: Option<&str>) -> Outcome {
-    let node = observer(&options.access)?;
-    let (mut all, directory) = (node.schedules()?, Directory::read(&node)?);
-    all.retain(|schedule| only.is_none_or(|only| only == schedule.name));
-    if out.is_json() {
-        out.json(&all.iter().map(|schedule| schedules::json(&directory, schedule)).collect())?;
-    } else if !all.is_empty() {
-        let row = |schedule: &ScheduleStatus| {
-            let failure = schedule.last_failure.as_ref();
-            [
-                schedule.name.clone(),
-                format!("{} ({})", schedule.expression, schedule.timezone),
-                schedules::status(schedule).to_owned(),
-                schedules::next_run(schedule).map_or("-".into(), relative),
-                schedule.last_success.map_or("-".into(), relative),
-                failure.map_or("-".into(), |(at, error)| format!("{}: {error}", relative(*at))),
-            ]
-        };
-        let head = ["SCHEDULE", "EXPRESSION", "STATUS", "NEXT RUN", "LAST SUCCESS", "LAST FAILURE"];
-        out.table(head, &all.iter().map(row).collect::<Vec<_>>())?;
-    }
-    if all.is_empty() { Err(not_found("schedule", only)) } else { Ok(()) }
-}
-
-fn not_found(noun: &str, name: Option<&str>) -> Failure {
+pub(super) fn not_found(noun: &str, name: Option<&str>) -> Failure {
     Failure::NotFound(match name {
         Some(name) => format!("there is no {noun} {name:?}"),
         None => format!("no {noun}s found"),

@@ -7,11 +7,11 @@ use cluster_gossip::{
 use super::finding::{Finding, names};
 use super::probes::Probes;
 use super::warnings::{self, Published};
-use super::{candidates, endpoints, jobs, paths};
+use super::{candidates, endpoints, jobs, orders, paths};
 use crate::failure::Outcome;
 use crate::output::ban_text;
 use crate::output::directory::Directory;
-use crate::session::guest::is_transient;
+use crate::session::guest::{TRANSIENT_TAG, is_transient};
 
 pub(super) const REPAIR_NETWORK: &str = "Repair the network or firewall between the sides.";
 
@@ -29,7 +29,9 @@ pub fn diagnose(
     let accused = |each: &Accusation| {
         of_accusation(each, probes.sides.get(&each.member).map(Vec::as_slice), &members)
     };
-    let mut findings: Vec<Finding> = accusations.iter().map(accused).collect();
+    // A command that is killed leaves no gap.
+    let lasting = accusations.iter().filter(|each| !each.tags.contains_key(TRANSIENT_TAG));
+    let mut findings: Vec<Finding> = lasting.map(accused).collect();
     findings.extend(probes.seeds.iter().cloned());
     findings.extend(node.bans()?.iter().map(|ban| of_ban(&directory, ban)));
     findings.extend(paths::examine(node, &members, &probes.without_tcp)?);
@@ -42,6 +44,13 @@ pub fn diagnose(
     }));
     findings.extend(endpoints::examine(&directory, &node.services()?));
     findings.extend(schedules.iter().filter_map(jobs::of_schedule));
+    for schedule in schedules {
+        findings.extend(jobs::of_disagreement(&directory, schedule));
+        findings.extend(orders::of_pause(&directory, schedule));
+    }
+    for drain in candidates::or_empty(node.drains())? {
+        findings.extend(orders::of_drain(&directory, &drain));
+    }
     findings.extend(jobs::of_failures(&directory, &failures));
     findings.extend(warnings::unsynced(&members));
     findings.extend(published.findings(&directory, &members));

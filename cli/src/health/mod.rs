@@ -4,26 +4,30 @@
 
 mod abandoned;
 pub mod activity;
+pub mod applications;
 pub mod candidates;
 pub mod diagnosis;
 pub mod endpoints;
 pub mod finding;
+pub mod groups;
 mod history;
 mod identity;
 mod jobs;
 mod lost_members;
 mod lost_values;
 mod monitor;
+mod orders;
 mod paths;
 pub mod probes;
 pub mod registry;
 mod replacements;
 mod replicas;
 mod restarts;
-pub mod services;
+mod snapshot;
 mod versions;
 mod warnings;
 mod workload;
 
 pub use finding::{Finding, Severity};
 pub use monitor::{Monitor, unreachable_cluster};
+pub use snapshot::Snapshot;

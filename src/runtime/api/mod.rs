@@ -15,6 +15,7 @@ mod convert;
 pub(in crate::runtime) mod delivery;
 mod discovery;
 mod display;
+mod drains;
 pub(in crate::runtime) mod entry;
 pub(in crate::runtime) mod event;
 pub(in crate::runtime) mod filter;

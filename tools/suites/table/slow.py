@@ -116,6 +116,13 @@ def deployments() -> list[Step]:
             "README.md docs/services.md",
         ),
         python(
+            "steering",
+            f"{test}steering.py",
+            "build-cli",
+            "namespaces",
+            "tests/deployments/services/",
+        ),
+        python(
             "failover",
             f"{test}failover.py",
             "build-go",

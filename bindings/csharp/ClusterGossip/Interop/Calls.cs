@@ -309,6 +309,13 @@ namespace ClusterGossip.Interop
             return result;
         }
 
+        /// <summary>Reports the error that is ending the application.</summary>
+        internal static void gossip_exit_error(Node node, Bytes error)
+        {
+            int status = TryCalls.gossip_exit_error(node, error);
+            Errors.Check(status);
+        }
+
         /// <summary>
         /// Bans a member id (it ends at its NUL) from the cluster, until a member lifts the ban.
         /// </summary>
@@ -996,6 +1003,27 @@ namespace ClusterGossip.Interop
         internal static long gossip_term_slot(ulong job)
         {
             int status = TryCalls.gossip_term_slot(job, out long slotMs);
+            Errors.Check(status);
+            return slotMs;
+        }
+
+        /// <summary>
+        /// Reads the last successful slot before that run, in milliseconds since the Unix epoch.
+        /// </summary>
+        internal static long gossip_term_since(ulong job)
+        {
+            int status = TryCalls.gossip_term_since(job, out long sinceMs);
+            Errors.Check(status);
+            return sinceMs;
+        }
+
+        /// <summary>
+        /// Requests one extra run of a schedule, even during a pause, and returns its slot, which
+        /// is the current time.
+        /// </summary>
+        internal static long gossip_schedule_run_now(ulong job)
+        {
+            int status = TryCalls.gossip_schedule_run_now(job, out long slotMs);
             Errors.Check(status);
             return slotMs;
         }
@@ -1757,6 +1785,20 @@ namespace ClusterGossip.Interop
             status = Native.gossip_metrics_series(node.NativeId, &resultRaw);
             GC.KeepAlive(node);
             result = status == 0 ? Row.Read(resultRaw) : null!;
+            return status;
+        }
+
+        [MethodImpl(MethodImplOptions.NoInlining)]
+        internal static int gossip_exit_error(Node node, Bytes error)
+        {
+            Arguments.RefuseNull(error.IsNull, nameof(error));
+            int status;
+            fixed (byte* errorAt = error)
+            {
+                status = Native.gossip_exit_error(node.NativeId, errorAt,
+                    (UIntPtr)(uint)error.Length);
+            }
+            GC.KeepAlive(node);
             return status;
         }
 
@@ -2829,6 +2871,26 @@ namespace ClusterGossip.Interop
             long slotMsRaw = default;
             int status;
             status = Native.gossip_term_slot(job, &slotMsRaw);
+            slotMs = slotMsRaw;
+            return status;
+        }
+
+        [MethodImpl(MethodImplOptions.NoInlining)]
+        internal static int gossip_term_since(ulong job, out long sinceMs)
+        {
+            long sinceMsRaw = default;
+            int status;
+            status = Native.gossip_term_since(job, &sinceMsRaw);
+            sinceMs = sinceMsRaw;
+            return status;
+        }
+
+        [MethodImpl(MethodImplOptions.NoInlining)]
+        internal static int gossip_schedule_run_now(ulong job, out long slotMs)
+        {
+            long slotMsRaw = default;
+            int status;
+            status = Native.gossip_schedule_run_now(job, &slotMsRaw);
             slotMs = slotMsRaw;
             return status;
         }

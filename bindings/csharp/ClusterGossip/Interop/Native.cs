@@ -662,6 +662,10 @@ namespace ClusterGossip.Interop
         [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
         internal static extern int gossip_metrics_series(ulong node, IntPtr* @out);
 
+        /// <summary>Reports the error that is ending the application.</summary>
+        [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
+        internal static extern int gossip_exit_error(ulong node, byte* error, UIntPtr errorLen);
+
         /// <summary>
         /// Bans a member id (it ends at its NUL) from the cluster, until a member lifts the ban.
         /// </summary>
@@ -1443,6 +1447,19 @@ namespace ClusterGossip.Interop
         /// </summary>
         [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
         internal static extern int gossip_term_slot(ulong job, long* slotMs);
+
+        /// <summary>
+        /// Reads the last successful slot before that run, in milliseconds since the Unix epoch.
+        /// </summary>
+        [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
+        internal static extern int gossip_term_since(ulong job, long* sinceMs);
+
+        /// <summary>
+        /// Requests one extra run of a schedule, even during a pause, and returns its slot, which
+        /// is the current time.
+        /// </summary>
+        [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
+        internal static extern int gossip_schedule_run_now(ulong job, long* slotMs);
 
         /// <summary>
         /// Publishes an endpoint under a service name of 1 to 200 bytes, for as long as it is

@@ -68,6 +68,7 @@ export declare function gossip_offsets_get(node: number): Row[];
 export declare function gossip_metrics(node: number, format: number | bigint): Buffer;
 export declare function gossip_metrics_get(node: number): Row[];
 export declare function gossip_metrics_series(node: number): Row[];
+export declare function gossip_exit_error(node: number, error: string | Uint8Array): void;
 export declare function gossip_ban(node: number, member: string): void;
 export declare function gossip_ban_with(node: number, member: string, reason: string, durationMs: number): void;
 export declare function gossip_unban(node: number, member: string): void;
@@ -177,6 +178,8 @@ export declare namespace gossip_stop_jobs {
 }
 export declare function gossip_watch_schedule(node: number, name: string, expression: string, timezone: string, runTimeoutMs: number, deadlineMs: number): number;
 export declare function gossip_term_slot(job: number): number;
+export declare function gossip_term_since(job: number): number;
+export declare function gossip_schedule_run_now(job: number): number;
 export declare function gossip_service_register(node: number, name: string, endpoint: string, flags: number | bigint): number;
 export declare function gossip_service_next_check(service: number): number;
 export declare function gossip_service_report(service: number, error: string | Uint8Array): void;

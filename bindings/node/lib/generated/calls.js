@@ -70,6 +70,7 @@ exports.gossip_offsets_get = gossip_offsets_get;
 exports.gossip_metrics = gossip_metrics;
 exports.gossip_metrics_get = gossip_metrics_get;
 exports.gossip_metrics_series = gossip_metrics_series;
+exports.gossip_exit_error = gossip_exit_error;
 exports.gossip_ban = gossip_ban;
 exports.gossip_ban_with = gossip_ban_with;
 exports.gossip_unban = gossip_unban;
@@ -145,6 +146,8 @@ exports.gossip_job_stop = gossip_job_stop;
 exports.gossip_stop_jobs = gossip_stop_jobs;
 exports.gossip_watch_schedule = gossip_watch_schedule;
 exports.gossip_term_slot = gossip_term_slot;
+exports.gossip_term_since = gossip_term_since;
+exports.gossip_schedule_run_now = gossip_schedule_run_now;
 exports.gossip_service_register = gossip_service_register;
 exports.gossip_service_next_check = gossip_service_next_check;
 exports.gossip_service_report = gossip_service_report;
@@ -276,6 +279,7 @@ const offsets_get_ = declare("gossip_offsets_get", "int32", ["uint64", "void *"]
 const metrics_ = declare("gossip_metrics", "int32", ["uint64", "int32", "void *"]);
 const metrics_get_ = declare("gossip_metrics_get", "int32", ["uint64", "void *"]);
 const metrics_series_ = declare("gossip_metrics_series", "int32", ["uint64", "void *"]);
+const exit_error_ = declare("gossip_exit_error", "int32", ["uint64", "void *", "size_t"]);
 const ban_ = declare("gossip_ban", "int32", ["uint64", "str", "void *", "size_t"]);
 const ban_with_ = declare("gossip_ban_with", "int32", ["uint64", "str", "str", "int64", "void *",
     "size_t"]);
@@ -396,6 +400,8 @@ const stop_jobs_ = declare("gossip_stop_jobs", "int32", ["uint64", "int32"]);
 const watch_schedule_ = declare("gossip_watch_schedule", "int32", ["uint64", "str", "size_t",
     "str", "str", "int64", "int64", "void *", "void *", "size_t"]);
 const term_slot_ = declare("gossip_term_slot", "int32", ["uint64", "void *"]);
+const term_since_ = declare("gossip_term_since", "int32", ["uint64", "void *"]);
+const schedule_run_now_ = declare("gossip_schedule_run_now", "int32", ["uint64", "void *"]);
 const service_register_ = declare("gossip_service_register", "int32", ["uint64", "str", "size_t",
     "str", "size_t", "uint32", "void *", "void *", "size_t"]);
 const service_next_check_ = declare("gossip_service_next_check", "int32", ["uint64", "void *"]);
@@ -818,6 +824,12 @@ function gossip_metrics_series(node) {
     if (status !== 0)
         throw failure(status, (0, exports.gossip_last_error)(status));
     return takeTable(out0[0]);
+}
+function gossip_exit_error(node, error) {
+    error = (0, convert_1.bytes)(error, "the error");
+    const status = exit_error_(node, error, error.byteLength);
+    if (status !== 0)
+        throw failure(status, (0, exports.gossip_last_error)(status));
 }
 function gossip_ban(node, member) {
     member = (0, convert_1.cString)(member, "the member's id");
@@ -1460,6 +1472,18 @@ function gossip_watch_schedule(node, name, expression, timezone, runTimeoutMs, d
 }
 function gossip_term_slot(job) {
     const status = term_slot_(job, out0);
+    if (status !== 0)
+        throw failure(status, (0, exports.gossip_last_error)(status));
+    return Number(BigInt.asIntN(64, out0[0]));
+}
+function gossip_term_since(job) {
+    const status = term_since_(job, out0);
+    if (status !== 0)
+        throw failure(status, (0, exports.gossip_last_error)(status));
+    return Number(BigInt.asIntN(64, out0[0]));
+}
+function gossip_schedule_run_now(job) {
+    const status = schedule_run_now_(job, out0);
     if (status !== 0)
         throw failure(status, (0, exports.gossip_last_error)(status));
     return Number(BigInt.asIntN(64, out0[0]));

@@ -104,6 +104,7 @@ const offsets_get_ = declare("gossip_offsets_get", "int32", ["uint64", "void *"]
 const metrics_ = declare("gossip_metrics", "int32", ["uint64", "int32", "void *"]);
 const metrics_get_ = declare("gossip_metrics_get", "int32", ["uint64", "void *"]);
 const metrics_series_ = declare("gossip_metrics_series", "int32", ["uint64", "void *"]);
+const exit_error_ = declare("gossip_exit_error", "int32", ["uint64", "void *", "size_t"]);
 const ban_ = declare("gossip_ban", "int32", ["uint64", "str", "void *", "size_t"]);
 const ban_with_ = declare("gossip_ban_with", "int32", ["uint64", "str", "str", "int64", "void *",
   "size_t"]);
@@ -224,6 +225,8 @@ const stop_jobs_ = declare("gossip_stop_jobs", "int32", ["uint64", "int32"]);
 const watch_schedule_ = declare("gossip_watch_schedule", "int32", ["uint64", "str", "size_t",
   "str", "str", "int64", "int64", "void *", "void *", "size_t"]);
 const term_slot_ = declare("gossip_term_slot", "int32", ["uint64", "void *"]);
+const term_since_ = declare("gossip_term_since", "int32", ["uint64", "void *"]);
+const schedule_run_now_ = declare("gossip_schedule_run_now", "int32", ["uint64", "void *"]);
 const service_register_ = declare("gossip_service_register", "int32", ["uint64", "str", "size_t",
   "str", "size_t", "uint32", "void *", "void *", "size_t"]);
 const service_next_check_ = declare("gossip_service_next_check", "int32", ["uint64", "void *"]);
@@ -640,6 +643,12 @@ export function gossip_metrics_series(node: number): Row[] {
   const status: number = metrics_series_(node, out0);
   if (status !== 0) throw failure(status, gossip_last_error(status));
   return takeTable(out0[0]!);
+}
+
+export function gossip_exit_error(node: number, error: string | Uint8Array): void {
+  error = bytes(error, "the error");
+  const status: number = exit_error_(node, error, error.byteLength);
+  if (status !== 0) throw failure(status, gossip_last_error(status));
 }
 
 export function gossip_ban(node: number, member: string): void {
@@ -1353,6 +1362,18 @@ export function gossip_watch_schedule(node: number, name: string, expression: st
 
 export function gossip_term_slot(job: number): number {
   const status: number = term_slot_(job, out0);
+  if (status !== 0) throw failure(status, gossip_last_error(status));
+  return Number(BigInt.asIntN(64, out0[0]!));
+}
+
+export function gossip_term_since(job: number): number {
+  const status: number = term_since_(job, out0);
+  if (status !== 0) throw failure(status, gossip_last_error(status));
+  return Number(BigInt.asIntN(64, out0[0]!));
+}
+
+export function gossip_schedule_run_now(job: number): number {
+  const status: number = schedule_run_now_(job, out0);
   if (status !== 0) throw failure(status, gossip_last_error(status));
   return Number(BigInt.asIntN(64, out0[0]!));
 }

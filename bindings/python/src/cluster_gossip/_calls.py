@@ -418,6 +418,18 @@ def gossip_metrics_series(node: Id) -> list[Row]:
     return data
 
 
+# Reports the error that is ending the application.
+def gossip_exit_error(node: Id, error: str | bytes) -> None:
+    library = load()
+    if type(error) is str:
+        error = error.encode()
+    elif type(error) is not bytes:
+        error = _marshal.c_bytes("the error", error)
+    status = library.gossip_exit_error(node, error, len(error))
+    if status:
+        raise _marshal.error(status)
+
+
 # Bans a member id (it ends at its NUL) from the cluster, until a member lifts the ban.
 def gossip_ban(node: Id, member: str) -> None:
     library = load()
@@ -1764,6 +1776,27 @@ def gossip_term_slot(job: Id) -> int:
     library = load()
     slot_ms = ctypes.c_int64()
     status = library.gossip_term_slot(job, slot_ms)
+    if status:
+        raise _marshal.error(status)
+    return slot_ms.value
+
+
+# Reads the last successful slot before that run, in milliseconds since the Unix epoch.
+def gossip_term_since(job: Id) -> int:
+    library = load()
+    since_ms = ctypes.c_int64()
+    status = library.gossip_term_since(job, since_ms)
+    if status:
+        raise _marshal.error(status)
+    return since_ms.value
+
+
+# Requests one extra run of a schedule, even during a pause, and returns its slot, which is the
+# current time.
+def gossip_schedule_run_now(job: Id) -> int:
+    library = load()
+    slot_ms = ctypes.c_int64()
+    status = library.gossip_schedule_run_now(job, slot_ms)
     if status:
         raise _marshal.error(status)
     return slot_ms.value

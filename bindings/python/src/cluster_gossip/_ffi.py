@@ -131,6 +131,8 @@ FUNCTIONS: Dict[str, Tuple[Any, Tuple[Any, ...]]] = {
     "gossip_metrics_get": (c_int32, (c_uint64, POINTER(c_void_p))),
     # Exports the series of GOSSIP_FORMAT_PROMETHEUS as a table, in the order of that text.
     "gossip_metrics_series": (c_int32, (c_uint64, POINTER(c_void_p))),
+    # Reports the error that is ending the application.
+    "gossip_exit_error": (c_int32, (c_uint64, c_void_p, c_size_t)),
     # Bans a member id (it ends at its NUL) from the cluster, until a member lifts the ban.
     "gossip_ban": (c_int32, (c_uint64, c_char_p, c_void_p, c_size_t)),
     # Bans a member id like gossip_ban, with a reason and a duration.
@@ -648,6 +650,11 @@ FUNCTIONS: Dict[str, Tuple[Any, Tuple[Any, ...]]] = {
     # Reads the slot of the run that gossip_term_wait has last returned, in milliseconds since the
     # Unix epoch.
     "gossip_term_slot": (c_int32, (c_uint64, POINTER(c_int64))),
+    # Reads the last successful slot before that run, in milliseconds since the Unix epoch.
+    "gossip_term_since": (c_int32, (c_uint64, POINTER(c_int64))),
+    # Requests one extra run of a schedule, even during a pause, and returns its slot, which is the
+    # current time.
+    "gossip_schedule_run_now": (c_int32, (c_uint64, POINTER(c_int64))),
     # Publishes an endpoint under a service name of 1 to 200 bytes, for as long as it is healthy.
     "gossip_service_register": (
         c_int32,

@@ -1,19 +1,22 @@
 // The columns of each table.
 
 /** @import { Column, Table } from "./table.mjs" */
-/** @import { Election, Entry, Schedule, ScheduleTime } from "./types" */
+/** @import { Election, Entry, Schedule, ScheduleTime, Service } from "./types" */
 import { h } from "./dom.mjs";
 import {
   NONE,
   badge,
   chips,
+  dateTime,
   duration,
   link,
   memberLink,
   number,
   preview,
   rate,
+  tone,
 } from "./format.mjs";
+import { href } from "./route.mjs";
 
 /** @type {Column<Entry>[]} */
 const VALUE = [
@@ -43,7 +46,11 @@ export const members = {
       (row) => [memberLink(row), row.finding && h("small", {}, row.finding)],
       "name",
     ],
-    ["Status", "urgency", (row) => badge(row.status)],
+    [
+      "Status",
+      "urgency",
+      (row) => [badge(row.status), row.drain && [" ", badge(row.drain)]].flat(),
+    ],
     ["Since", "since", (row) => (row.since === null ? NONE : duration(row.since)), "time"],
     ["Address", "address", (row) => h("code", {}, row.address)],
     ["Tags", "", (row) => chips(row.tags), "wide"],
@@ -51,6 +58,19 @@ export const members = {
     ["Writes/s", "rate", (row) => rate(row.rate)],
   ],
 };
+
+/** The members that run a service, colored by the state of their endpoint. @param {Service} row */
+function replicas({ replicas: { total, rows } }) {
+  const cells = rows.map(({ member, name, known, state }) =>
+    h(
+      `${known ? "a" : "span"}.replica.${tone(state)}`,
+      { key: `${member} ${state}`, href: known && href(["members", member]) },
+      state === "healthy" ? name : `${name} (${state})`,
+    ),
+  );
+  const more = total > rows.length && h("span.muted", {}, `${number(total - rows.length)} more`);
+  return total ? h("span.chips", {}, cells, more) : NONE;
+}
 
 /** @type {Table<"services">} */
 export const services = {
@@ -62,7 +82,12 @@ export const services = {
   columns: [
     ["Service", "key", (row) => link(["services", row.key], row.key), "name"],
     ["Status", "urgency", (row) => badge(row.status)],
-    ["Healthy members", "healthy", (row) => `${number(row.healthy)} of ${number(row.count)}`],
+    [
+      "Healthy",
+      "healthy",
+      (row) => (row.count ? `${number(row.healthy)} of ${number(row.count)}` : NONE),
+    ],
+    ["Runs on", "", replicas, "wide"],
     ["Problem", "reason", (row) => row.reason ?? NONE, "wide"],
   ],
 };
@@ -77,10 +102,10 @@ export const endpoints = {
   columns: [
     ["Service", "key", (row) => link(["services", row.key], row.key), "name"],
     ["Member", "name", memberLink, "name"],
-    ["Endpoint", "endpoint", (row) => h("code", {}, row.endpoint), "name"],
+    ["Endpoint", "endpoint", (row) => (row.endpoint ? h("code", {}, row.endpoint) : NONE), "name"],
     ["State", "urgency", (row) => badge(row.state)],
     ["Since", "since", (row) => duration(row.since), "time"],
-    ["Withdrawn because", "reason", (row) => row.reason ?? NONE, "wide"],
+    ["Reason", "reason", (row) => row.reason ?? NONE, "wide"],
   ],
 };
 
@@ -88,8 +113,65 @@ export const endpoints = {
 export function scheduleTime(schedule, field) {
   const time = schedule[field];
   if (!time) return NONE;
-  return [schedule.relative[field], " ", h("small", {}, new Date(time).toLocaleString())];
+  return [schedule.relative[field], " ", h("small", {}, dateTime(time, schedule.timezone))];
 }
+
+/** @param {Schedule} schedule */
+export function scheduleMembers({ leader, members }) {
+  const others = members.length - Number(Boolean(leader));
+  if (!members.length) return NONE;
+  return [leader && memberLink(leader), others > 0 && h("small", {}, `${others} on standby`)];
+}
+
+/** @param {Schedule} schedule */
+export function nextRun(schedule) {
+  const { paused, requests, is_retry, next_run, relative, timezone } = schedule;
+  const requested = requests.map(({ by }) => h("small", {}, `A run is requested by ${by}`));
+  if (paused) return [`Paused by ${paused.by}`, h("small", {}, paused.reason), ...requested];
+  if (!next_run) return requested.length ? requested : NONE;
+  const when = `${is_retry ? "retry " : ""}${relative.next_run}`;
+  return [when, " ", h("small", {}, dateTime(next_run, timezone)), ...requested];
+}
+
+/** A mark for each recent run, the newest last. @param {Schedule} schedule */
+function outcomes({ runs }) {
+  if (!runs.length) return NONE;
+  const marks = runs
+    .toReversed()
+    .map(({ outcome, relative }) =>
+      h(`span.square.${tone(outcome)}`, { title: `${outcome} ${relative}` }),
+    );
+  const failed = runs.filter(({ outcome }) => tone(outcome) === "bad").length;
+  const [{ outcome, relative }] = runs;
+  return [
+    h("span.map", { "aria-hidden": "true" }, marks),
+    h("small", {}, `${outcome === "running" ? "started" : outcome} ${relative}`),
+    failed > 0 && h("small", {}, `${failed} of ${runs.length} failed`),
+  ];
+}
+
+/** @param {string} timezone @returns {Table<"runs">} */
+export const runs = (timezone) => ({
+  view: "runs",
+  title: "Recent runs",
+  empty: "",
+  sort: "",
+  key: (row) => `${row.started} ${row.slot}`,
+  columns: [
+    ["Started", "", (row) => [row.relative, " ", h("small", {}, dateTime(row.started, timezone))]],
+    ["Outcome", "", (row) => badge(row.outcome)],
+    ["Duration", "", (row) => (row.duration === null ? NONE : duration(row.duration))],
+    ["Member", "", (row) => row.member || NONE, "wide"],
+    [
+      "Slot",
+      "",
+      (row) =>
+        row.requested_by ? `Requested by ${row.requested_by}` : dateTime(row.slot, timezone),
+      "wide",
+    ],
+    ["Error", "", (row) => row.error ?? NONE, "wide"],
+  ],
+});
 
 /** @type {Table<"schedules">} */
 export const schedules = {
@@ -109,10 +191,15 @@ export const schedules = {
       "name",
     ],
     ["Status", "urgency", (row) => badge(row.status)],
-    ["Next run", "next_run", (row) => scheduleTime(row, "next_run")],
-    ["Last success", "last_success", (row) => scheduleTime(row, "last_success")],
-    ["Last failure", "last_failure", (row) => scheduleTime(row, "last_failure")],
-    ["Error", "error", (row) => row.error ?? NONE, "wide"],
+    ["Runs on", "", scheduleMembers, "wide"],
+    ["Next run", "next_run", nextRun, "wide"],
+    ["Recent runs", "last_success", outcomes],
+    [
+      "Last failure",
+      "last_failure",
+      (row) => (row.last_failure ? [row.relative.last_failure, h("small", {}, row.error)] : NONE),
+      "wide",
+    ],
   ],
 };
 
@@ -140,18 +227,15 @@ export const changes = {
   key: (row) => `${row.id}`,
   columns: [
     ["Key", "key", (row) => link(["changes", row.key], row.key), "name"],
-    [
-      "Time",
-      "id",
-      (row) => [new Date(row.time).toLocaleString(), h("small", {}, `${duration(row.age)} ago`)],
-    ],
+    ["Time", "id", (row) => [dateTime(row.time), h("small", {}, `${duration(row.age)} ago`)]],
     ["Change", "action", (row) => badge(row.action)],
     ["Value", "text", preview, "wide"],
     ["Type", "type", (row) => (row.type ? chips([row.type]) : NONE)],
     [
       "Writer",
       "name",
-      ({ member, name, known }) => (member && name ? memberLink({ member, name, known }) : NONE),
+      ({ member, name, ...rest }) =>
+        member && name ? memberLink({ ...rest, member, name }) : NONE,
       "name",
     ],
   ],
@@ -270,7 +354,7 @@ export const events = {
   sort: "-id",
   key: (row) => row.id,
   columns: [
-    ["Time", "id", (row) => link(["events", row.id], new Date(row.time).toLocaleTimeString())],
+    ["Time", "id", (row) => link(["events", row.id], dateTime(row.time))],
     ["Age", "age", (row) => duration(row.age), "time"],
     ["Kind", "kind", (row) => badge(row.kind)],
     ["Event", "text", (row) => row.text, "wide"],

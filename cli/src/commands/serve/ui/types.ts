@@ -26,12 +26,16 @@ export interface MemberRef {
   name: string;
   /** False for the departed writer of a value, which has no page. */
   known?: boolean;
+  /** True for a CLI command, whose name is its author. */
+  command?: boolean;
 }
 
 export interface MemberBrief extends MemberRef {
   status: string;
+  /** "draining" or "drained". */
+  drain: string | null;
   zone: string | null;
-  service: string;
+  group: string;
 }
 
 export interface Member extends MemberBrief {
@@ -65,20 +69,22 @@ export interface Change extends Pick<Election, "key" | "member" | "name"> {
   time: string;
   age: number;
   known: boolean;
+  command: boolean;
 }
 
-export interface Service {
+export interface Group {
   alive: number;
   expected: number;
   missing: string[];
 }
 
-export interface RegisteredService {
+export interface Service {
   key: string;
   status: string;
   healthy: number;
   count: number;
   reason: string | null;
+  replicas: Excerpt<Endpoint>;
 }
 
 export interface Endpoint extends MemberRef {
@@ -91,14 +97,40 @@ export interface Endpoint extends MemberRef {
 
 export type ScheduleTime = "running_since" | "next_run" | "last_success" | "last_failure";
 
+export interface Order {
+  by: string;
+  reason: string | null;
+  at: string;
+}
+
+export interface Run {
+  slot: string;
+  started: string;
+  /** The start in words, by the server's clock. */
+  relative: string;
+  duration: number | null;
+  outcome: string;
+  error: string | null;
+  member: string;
+  requested_by: string | null;
+}
+
 export interface Schedule extends Record<ScheduleTime, string | null> {
   key: string;
   expression: string;
   timezone: string;
   status: string;
   members: { id: string; name: string }[];
+  leader: MemberRef | null;
   error: string | null;
   attempts: number;
+  /** Whether the next run repeats a failed slot. */
+  is_retry: boolean;
+  paused: Order | null;
+  resumed: Order | null;
+  requests: Order[];
+  /** The newest run is the first. */
+  runs: Run[];
   /** The times in words, by the server's clock. */
   relative: Record<ScheduleTime, string | null>;
 }
@@ -125,9 +157,11 @@ export interface ClusterEvent extends Subject {
 /** The row type of each table. */
 export interface Rows {
   members: Member;
-  services: RegisteredService;
+  services: Service;
   endpoints: Endpoint;
   schedules: Schedule;
+  /** Part of a schedule, and not a view of the server. */
+  runs: Run;
   entries: Entry;
   shared: Entry;
   changes: Change;
@@ -148,9 +182,14 @@ export interface Page<Row> {
   rows: Row[];
 }
 
+/** The first rows of a list. */
+export type Excerpt<Row> = Pick<Page<Row>, "total" | "rows">;
+
 export interface Overview {
   members: MemberBrief[];
-  services: Record<string, Service>;
+  groups: Record<string, Group>;
+  services: Excerpt<Service>;
+  schedules: Excerpt<Schedule>;
   entries: number | null;
   shared: number | null;
   elections: number | null;
