@@ -171,8 +171,8 @@ impl Node {
         Ok(registration)
     }
 
-    /// The time until the next check, which the caller starts if that is zero. Fails once no further
-    /// check is needed.
+    /// The time until the next check, which the caller starts if that is zero. Fails once no
+    /// further check is needed.
     pub(crate) fn next_check(&self, registration: &services::Registration) -> Result<Duration> {
         let why = self.shared().why_unchecked(registration);
         why.map_or_else(|| Ok(registration.start_check_if_due(clock::now())), Err)

@@ -152,7 +152,7 @@ fn hold(slot: usize, signal: c_int) -> bool {
 
 extern "C" fn plain<const SLOT: usize>(signal: c_int) {
     if !hold(SLOT, signal) {
-        // SAFETY: this wrapper is installed only in place of the slot's handler, without SA_SIGINFO.
+        // SAFETY: this wrapper replaces only the slot's handler, which has no SA_SIGINFO.
         let handler = unsafe { std::mem::transmute::<usize, Plain>(HANDLERS[SLOT].load(SeqCst)) };
         handler(signal);
     }
@@ -160,7 +160,7 @@ extern "C" fn plain<const SLOT: usize>(signal: c_int) {
 
 extern "C" fn with_info<const SLOT: usize>(signal: c_int, info: *mut siginfo_t, at: *mut c_void) {
     if !hold(SLOT, signal) {
-        // SAFETY: this wrapper is installed only in place of the slot's handler, with SA_SIGINFO.
+        // SAFETY: this wrapper replaces only the slot's handler, which has SA_SIGINFO.
         let handler =
             unsafe { std::mem::transmute::<usize, WithInfo>(HANDLERS[SLOT].load(SeqCst)) };
         handler(signal, info, at);

@@ -5,8 +5,8 @@
 //!
 //! Locks: the list of registrations, then one registration, then those of a write.
 
-mod checks;
 mod cache;
+mod checks;
 mod demand;
 mod discovery;
 mod exit;
