@@ -22,7 +22,7 @@ func TestDeferredCloseReportsOnlyAPanic(t *testing.T) {
 			}
 		}()
 		until(t, "it is withdrawn", func() bool { return !isPublished(peer, "web") })
-		reports, err := peer.ReadJournal(server.ID(), "cluster:exit", 0, 0)
+		reports, err := peer.ReadJournal(server.ID(), "cluster:exit", 0, 10)
 		must(t, err)
 		if (len(reports) == 1) != panics {
 			t.Fatal(panics, reports)
