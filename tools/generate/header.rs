@@ -9,7 +9,7 @@ use std::path::Path;
 use cbindgen::{Builder, Config, ItemType};
 
 /// The files of `src/ffi` in the header's order. Statuses and types come before them.
-pub const SECTIONS: [&str; 27] = [
+pub const SECTIONS: [&str; 28] = [
     "setting",
     "config",
     "config_load",
