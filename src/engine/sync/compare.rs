@@ -281,7 +281,7 @@ fn acknowledge(recent: &mut PeerRecent, now: Time, row: &DigestRow) -> bool {
     }
     // Waiting for such a piece would block the transfer that fills the gaps.
     let is_unrecordable = flight.pieces.front().is_some_and(|piece| piece.is_unrecordable(row));
-    if is_complete || is_void || is_unrecordable {
+    if is_complete || is_void || is_unrecordable || is_declined(row) {
         recent.in_flight.remove(&row.nonce);
     } else if sent.is_some() {
         flight.until = now + STREAM_TIMEOUT;
@@ -292,9 +292,53 @@ fn acknowledge(recent: &mut PeerRecent, now: Time, row: &DigestRow) -> bool {
     sent.is_some()
 }
 
+/// Whether the peer wants no entries of a departed owner. Suppose that C first hears of A when A
+/// has left. C keeps no log for A, and drops what B streams. If B went on waiting, it would blame
+/// the connection, and send everything again in datagrams.
+fn is_declined(row: &DigestRow) -> bool {
+    row.asked && !row.status.is_present() && row.held == Held::default() && row.part.is_none()
+}
+
 /// Returns whether the record that `row` announces may be requested from `peer`, and notes it
 /// as requested. False if it was requested a moment ago.
 fn may_request_record(cx: &mut Context, peer: LifeId, row: &DigestRow) -> bool {
     let key = RepeatKey::Requested(row.incarnation, row.status as u8);
     cx.may_repeat_about(peer, row.nonce, key)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::engine::members::peer::{InFlight, Trigger};
+
+    /// Whether a push is still awaited after the peer has answered that it holds nothing.
+    fn is_awaited_after(status: MemberStatus, asked: bool) -> bool {
+        let (nonce, now, mut recent) = (LifeId(2), Time::default(), PeerRecent::default());
+        let piece = Sent { first: 4, to: 4, part_end: 0, reset_floor: 0, bytes: 60_000, at: now };
+        let flight = InFlight {
+            trigger: Trigger::Push,
+            is_past_gap: false,
+            first: 4,
+            to: 4,
+            after: 4,
+            part: (0, 0),
+            floor: 0,
+            reset_floor: 0,
+            until: now + STREAM_TIMEOUT,
+            pieces: [piece].into(),
+            large: Vec::new(),
+        };
+        recent.in_flight.insert(nonce, flight);
+        let (held, reset, part) = Default::default();
+        let row = DigestRow { nonce, incarnation: 1, status, held, floor: 0, reset, part, asked };
+        assert!(!acknowledge(&mut recent, now, &row));
+        recent.awaited().is_some()
+    }
+
+    #[test]
+    fn stream_is_not_blamed_for_declined_entries_of_a_departed_owner() {
+        assert!(!is_awaited_after(MemberStatus::Left, true));
+        assert!(is_awaited_after(MemberStatus::Left, false));
+        assert!(is_awaited_after(MemberStatus::Alive, true));
+    }
 }
