@@ -27,6 +27,8 @@ macro_rules! settings {
             pub follows_seal: bool,
             /// See [`Config::visitor`]. Only the CLI needs this, so it has no row.
             pub is_visitor: bool,
+            /// See [`Config::save_only_elections`]. Only the CLI needs this, so it has no row.
+            pub saves_only_elections: bool,
             /// The user has set `bind`, even if to its default.
             pub is_bind_explicit: bool,
             /// The user has set `message_grace`, even if to its default.
@@ -48,6 +50,7 @@ macro_rules! settings {
                 )+)+
                     follows_seal: false,
                     is_visitor: false,
+                    saves_only_elections: false,
                     is_bind_explicit: false,
                     is_message_grace_explicit: false,
                     is_require_peer_explicit: false,

@@ -145,6 +145,13 @@ impl Config {
         self
     }
 
+    /// Makes the node use the state directory on any port, but not for shared values. For `lead`.
+    #[doc(hidden)]
+    pub fn save_only_elections(mut self) -> Config {
+        self.settings.saves_only_elections = true;
+        self
+    }
+
     /// Lets a node without a secret join another user's cluster, if that cluster admits it. For the
     /// CLI.
     #[doc(hidden)]

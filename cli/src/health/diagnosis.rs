@@ -101,6 +101,9 @@ fn of_accusation(accusation: &Accusation, side: Option<&[Member]>, members: &[Me
         (None, Cause::None) => unreachable(
             "Its host is down, or its process is paused or has exited. Check that host.",
         ),
+        (None, _) if members.iter().any(|it| it.address().ip() == accusation.address.ip()) => {
+            unreachable("Its host has other members, so its process has probably ended or hangs.")
+        }
         (None, _) => unreachable(
             "Its host is down or partitioned. Run `cluster-gossip check` on that host. If it is \
              gone for good, pass the member to `cluster-gossip retire`.",

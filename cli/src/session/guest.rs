@@ -45,8 +45,13 @@ pub fn read(access: &Access) -> Outcome<Guest> {
     if let Some(bind) = &given_bind {
         config.set("bind", &with_any_port(bind))?;
     }
-    // A command leaves nothing behind, even if it has a fixed port.
-    config.set("state_dir", "off")?;
+    if access.is_candidate && !is_option(access, "state_dir") {
+        // Without its terms and voters, a restart behind a partition could give a second leader.
+        config = config.save_only_elections();
+    } else {
+        // A command leaves nothing behind, even if it has a fixed port.
+        config.set("state_dir", "off")?;
+    }
     sources::apply_options(&mut config, access)?;
     // The default port range says where the workers are, but not where a guest should listen.
     let is_implied = !config.is_given("bind");

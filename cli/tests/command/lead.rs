@@ -57,6 +57,7 @@ impl Site {
     fn lead(&self, id: &str, options: &str, script: &str) -> Running {
         let log = std::fs::File::create(self.folder.path(&format!("{id}.log"))).unwrap();
         let mut lead = command(&["-a", &self.seed, "--timeout", "60", "-o", &format!("id={id}")]);
+        lead.env("STATE_DIRECTORY", self.folder.path(id));
         lead.args(["lead", "job"]).args(options.split(' ')).args(["--", "sh", "-c", script]);
         Running(lead.current_dir(&self.folder.0).stderr(log).spawn().unwrap())
     }
@@ -271,4 +272,17 @@ fn drain_stops_the_program_gracefully_and_undrain_starts_it_again() {
     assert!(site.read("stopped") == "done\n" && site.all_runs()[0].is_gone());
     text(&["-a", &site.seed, "undrain", "only"]);
     until("the program runs again", || site.all_runs().len() == 2);
+}
+
+#[test]
+fn elections_are_saved_but_shared_values_are_not() {
+    let site = Site::new("lead-state");
+    site.nodes[0].share("flag", true).unwrap();
+    let mut lead = site.lead("only", "--lease 1", NOTES_ITSELF);
+    site.run_after(0);
+    signal("-TERM", lead.0.id());
+    status(&mut lead);
+    let root = format!("{}/cluster-gossip", site.folder.path("only"));
+    let directory = std::fs::read_dir(root).unwrap().next().unwrap().unwrap().path();
+    assert!(directory.join("elections").is_file() && !directory.join("shared").exists());
 }

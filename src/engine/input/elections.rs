@@ -73,9 +73,9 @@ impl Engine {
 
     /// Follows the hosts if an election or a wait depends on them, or is about to.
     pub(in crate::engine) fn review_hosts(&mut self, is_about_to: bool) {
-        let needs_seeds = is_about_to
-            || self.deliveries.counts_hosts()
-            || self.leases.has_saved_retirement(&self.cx);
+        // A later election must not rely on the retirement of a host that has returned.
+        let has_retired = !self.cx.members.hosts.retired.is_empty();
+        let needs_seeds = is_about_to || self.deliveries.counts_hosts() || has_retired;
         let addresses = self.leases.watched_addresses().or_else(|| needs_seeds.then(BTreeSet::new));
         let Some(addresses) = addresses else { return };
         let seeds = match self.registry {

@@ -127,10 +127,15 @@ fn scope(is_loopback: bool) -> &'static str {
     if is_loopback { "loopback" } else { "network" }
 }
 
+/// Whether a node's directory is for its shared values too, and not only for elections.
+pub(crate) fn holds_values(settings: &Settings) -> bool {
+    !settings.has_shared_file() && !settings.saves_only_elections
+}
+
 /// What [`StateDir::find`] has found.
 pub(crate) struct Found {
     pub disk: StateDisk,
-    /// With a `shared_file`, only elections use it.
+    /// Unless it [`holds_values`], only elections use it.
     pub directory: Option<Arc<StateDir>>,
     /// A warning if the node starts empty beside a directory of the same cluster name.
     pub notice: Option<String>,
@@ -142,12 +147,12 @@ impl StateDir {
     /// # Errors
     /// `BadSetting`: an explicit `state_dir` cannot be used.
     pub(crate) fn find(settings: &Settings, local: SocketAddr) -> Result<Found> {
-        let for_values = |disk| if settings.has_shared_file() { StateDisk::Unused } else { disk };
+        let for_values = |disk| if holds_values(settings) { disk } else { StateDisk::Unused };
         let without = |disk| Ok(Found { disk: for_values(disk), directory: None, notice: None });
         let is_explicit = !settings.state_dir.is_empty();
         if settings.observer
             || settings.state_dir == OFF
-            || settings.bind_ports().is_none() && !is_explicit
+            || settings.bind_ports().is_none() && !is_explicit && !settings.saves_only_elections
         {
             return without(StateDisk::Unused);
         }
@@ -167,7 +172,8 @@ impl StateDir {
         let disk = match all.is_ok() && nearest.is_dir() && is_writable(nearest) {
             true if is_explicit || !is_temporary(nearest) => StateDisk::Lasting,
             true => StateDisk::Temporary,
-            false if is_explicit => {
+            // `lead` may have read the settings of a service that runs as another user.
+            false if is_explicit && !settings.saves_only_elections => {
                 let text = format!(
                     "state_dir: {nearest:?} is not a directory that this process may write to; \
                      choose another path, or set state_dir=off"
@@ -181,7 +187,7 @@ impl StateDir {
         let has_name = |other: &&PathBuf| {
             other.file_name().is_some_and(|name| name.to_string_lossy().starts_with(&prefix))
         };
-        let starts_empty = existing.is_none() && !settings.has_shared_file();
+        let starts_empty = existing.is_none() && holds_values(settings);
         let other = known.iter().filter(has_name).find(|other| starts_empty && has_values(other));
         let notice = other.map(|other| {
             format!(

@@ -248,6 +248,7 @@ fn seed_hosts() -> Vec<(&'static str, Seeds)> {
     vec![
         ("seeds-start", Seeds { hosts: 3, starts: 3, kills: 0, moves: 2, rounds: 3, ticks: 5 }),
         ("seeds-restart", Seeds { hosts: 3, starts: 4, kills: 1, moves: 0, rounds: 4, ticks: 4 }),
+        ("seeds-pair", Seeds { hosts: 2, starts: 3, kills: 1, moves: 1, rounds: 4, ticks: 5 }),
         ("seeds-tie", Seeds { hosts: 4, starts: 3, kills: 0, moves: 1, rounds: 3, ticks: 4 }),
     ]
 }

@@ -126,16 +126,39 @@ fn majority_of_the_seeds_that_restarts_cut_off_yields_to_the_voters() {
 }
 
 #[test]
-fn follower_of_two_hosts_that_restarts_cut_off_does_not_lead() {
-    for seed in seeds(3) {
+fn either_of_two_hosts_that_restarts_cut_off_gives_no_second_leader() {
+    for (seed, (leader, restarted)) in seeds(4).into_iter().zip([(0, 0), (0, 1), (1, 0), (1, 1)]) {
         let mut hosts = Hosts::new(seed, 2, true);
-        hosts.boot(0);
-        let leader = hosts.start(1, 0);
+        hosts.boot(1 - leader);
+        hosts.start(leader, 0);
         hosts.leader_after(20);
-        hosts.start(0, 0);
+        hosts.start(1 - leader, 0);
         hosts.leader_after(20);
-        hosts.restart_cut_off(&[0]);
-        assert_eq!(hosts.leader_after(60), leader, "seed {seed}");
+        hosts.restart_cut_off(&[restarted]);
+        if leader == 0 {
+            assert_eq!(hosts.leader_after(60), hosts.process(0), "seed {seed}");
+        } else {
+            hosts.require_no_leader();
+        }
+        hosts.world.heal();
+        hosts.leader_after(60);
+    }
+}
+
+#[test]
+fn successor_yields_to_the_first_of_two_seeds_that_returns_cut_off() {
+    for seed in seeds(2) {
+        let mut hosts = Hosts::new(seed, 2, true);
+        hosts.boot(1);
+        let first = hosts.start(0, 0);
+        hosts.leader_after(20);
+        let successor = hosts.start(1, 0);
+        hosts.leader_after(20);
+        hosts.world.kill(first);
+        assert_eq!(hosts.leader_after(20), successor, "seed {seed}");
+        hosts.world.cuts.put(first, 1);
+        let returned = hosts.start(0, 1);
+        assert_eq!(hosts.leader_after(60), returned, "seed {seed}");
     }
 }
 
@@ -236,6 +259,36 @@ fn retirement_survives_restarts_until_the_host_returns() {
         hosts.restart_cut_off(&[2]);
         assert_eq!(hosts.leader_after(60), leader, "seed {seed}");
     }
+}
+
+#[test]
+fn member_that_never_campaigned_notices_the_return_of_retired_hosts() {
+    for seed in seeds(2) {
+        let mut hosts = Hosts::new(seed, 3, false);
+        let idle = hosts.spawn(0, 0, Start::default());
+        hosts.world.run(20 * SECOND);
+        let lost = [1, 2].map(|host| address(host).ip().to_string());
+        hosts.world.call(idle, |engine, now| engine.retire(now, &lost)).unwrap();
+        (1..3).for_each(|host| _ = hosts.start(host, 0));
+        let leader = hosts.leader_after(40);
+        hosts.world.partition(&[idle]);
+        hosts.world.run(30 * SECOND);
+        hosts.campaign(idle);
+        assert_eq!(hosts.leader_after(30), leader, "seed {seed}");
+    }
+}
+
+#[test]
+fn first_election_names_the_candidate_that_does_not_answer() {
+    let mut hosts = Hosts::new(0, 3, true);
+    let [a, _, c] = [0, 1, 2].map(|host| hosts.spawn(host, 0, Start::default()));
+    hosts.world.run(20 * SECOND);
+    hosts.world.cuts.one_way(a, c);
+    hosts.world.cuts.one_way(c, a);
+    [a, c].into_iter().for_each(|node| _ = hosts.campaign(node));
+    hosts.require_no_leader();
+    let why = hosts.world.nodes[a].engine.explain_candidacy(NAME);
+    assert!(why.contains(&address(2).to_string()), "{why}");
 }
 
 #[test]

@@ -84,7 +84,8 @@ fn address(host: usize, slot: usize) -> SocketAddr {
 /// Runs a history with this many events. The seed draws the number of hosts.
 pub fn run(seed: u64, events: usize) -> Result<Report, String> {
     let mut world = World::new(seed, Network::default());
-    let hosts = vec![Host::default(); *[3, 3, 4, 5].choose(&mut world.rng).expect("it has values")];
+    let hosts =
+        vec![Host::default(); *[2, 3, 3, 4, 5].choose(&mut world.rng).expect("it has values")];
     let has_disks = world.rng.random_bool(0.75);
     if world.rng.random_bool(0.3) {
         world.cuts.firewall = Firewall::Rejects;

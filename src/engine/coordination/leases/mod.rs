@@ -101,11 +101,6 @@ impl Leases {
         cx.members.hosts.retired = self.saved.retired_hosts(cx).collect();
     }
 
-    /// Whether the state directory lists a retired host, whose return this node must notice.
-    pub(crate) fn has_saved_retirement(&self, cx: &Context) -> bool {
-        self.saved.retired_hosts(cx).next().is_some()
-    }
-
     /// Saves the changes of the retired hosts.
     pub(crate) fn save_retirements(&mut self, cx: &mut Context) {
         self.saved.save_retirements(cx);

@@ -204,6 +204,17 @@ impl Voter {
         self.host_lists(cx).into_iter().find(|list| !excludes_rival(&list.presences()))
     }
 
+    /// The addresses of the present participants that this node has not heard lately, in words.
+    /// Other members may still reach them.
+    pub(super) fn silent_participants(&self, cx: &Context) -> Option<String> {
+        let present = self.peers.iter().filter(|(_, peer)| peer.participates());
+        let silent = present
+            .filter_map(|(life, _)| cx.members.get(life))
+            .filter(|member| member.peer.contact().heard + EVIDENCE_TTL <= cx.now);
+        let shown = Vec::from_iter(silent.take(SHOWN_MAX).map(|it| it.claim.address.to_string()));
+        (!shown.is_empty()).then(|| shown.join(", "))
+    }
+
     fn saved_state(
         &self,
         cx: &Context,

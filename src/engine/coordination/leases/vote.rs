@@ -439,6 +439,13 @@ impl Vote {
             && let Some(doubt) = voter.doubt_of_recovery(cx)
         {
             doubt.explain()
+        } else if voters.is_empty()
+            && let Some(silent) = voter.silent_participants(cx)
+        {
+            format!(
+                "a first election needs the vote of every candidate, but this node gets no packets \
+                 from {silent}; repair the network between them, or stop one of them"
+            )
         } else {
             "it is waiting for votes, or for another lease to expire".to_owned()
         }

@@ -177,11 +177,15 @@ impl Hints {
 
     /// Whether a node at this address has the same range of ports, so that it knocks here too.
     /// Applications that share their hosts do that to each other. But a node that has ended up
-    /// alone may have a mistyped cluster name, so other hosts do not count for it.
+    /// alone may have a mistyped cluster name, so a host counts for it only if it had a member.
     pub(crate) fn is_neighbor(&self, cx: &Context, address: SocketAddr) -> bool {
         let is_alone = cx.store.is_synced() && !cx.members.has_company();
+        let had_member = || {
+            let others = cx.members.others().map(|(_, member)| &*member.claim);
+            others.chain(cx.members.departed.claims()).any(|it| it.address.ip() == address.ip())
+        };
         self.ports.as_ref().is_some_and(|ports| ports.contains(&address.port()))
-            && (address.ip() == cx.members.local().claim.address.ip() || !is_alone)
+            && (address.ip() == cx.members.local().claim.address.ip() || !is_alone || had_member())
     }
 
     /// Handles `PROOF`. Returns whether it answers a knock.

@@ -38,8 +38,8 @@ pub(crate) fn keeps_rival_out(hosts: &[Presence]) -> bool {
 pub(crate) fn covers_seeds<H: Ord>(seeds: &[H], all: &BTreeSet<H>, reached: &BTreeSet<H>) -> bool {
     // A leader that wins the tie needs no answers, so its voters may have restarted unnoticed.
     let hosts = if 2 * reached.len() > all.len() { all } else { reached };
-    // Either of two hosts may go on alone, as long as the other keeps its state directory.
-    let wins_tie = seeds.len() <= 2 || hosts.contains(&seeds[0]);
+    // The first of two seeds may start alone, so voters on the second host do not cover them.
+    let wins_tie = seeds.first().is_none_or(|first| hosts.contains(first));
     2 * hosts.len() + usize::from(wins_tie) > seeds.len().min(VOTERS_MAX)
 }
 

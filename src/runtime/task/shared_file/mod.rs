@@ -23,7 +23,7 @@ use crate::model::NodeState;
 use crate::model::event::Level;
 use crate::runtime::host::blocking::{Job, Outcome};
 use crate::runtime::host::clock;
-use crate::runtime::task::state_dir::StateDir;
+use crate::runtime::task::state_dir::{StateDir, holds_values};
 use crate::runtime::task::wait::Signals;
 use crate::store::Store;
 use crate::store::shared::snapshot;
@@ -85,7 +85,7 @@ impl SharedFile {
         unique: u64,
     ) -> Result<Option<Arc<SharedFile>>> {
         let settings = store.settings();
-        let state_dir = state_dir.filter(|_| !settings.has_shared_file());
+        let state_dir = state_dir.filter(|_| holds_values(&settings));
         let disk = match &state_dir {
             Some(directory) => Disk::new(&directory.shared_file()),
             None if settings.has_shared_file() => Disk::new(Path::new(&settings.shared_file)),
