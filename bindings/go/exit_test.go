@@ -27,8 +27,9 @@ func TestDeferredCloseReportsOnlyAPanic(t *testing.T) {
 		if (len(reports) == 1) != panics {
 			t.Fatal(panics, reports)
 		}
+		const want = "panic\nservice web\nuptime "
 		for _, report := range reports {
-			if text, _ := cg.As[string](report.Value); !strings.HasSuffix(text, "panic\nservice web") {
+			if text, _ := cg.As[string](report.Value); !strings.Contains(text, want) {
 				t.Fatal(text)
 			}
 		}

@@ -1,11 +1,13 @@
 //! Drains: an operator takes members out of service while they keep running and voting.
 //!
-//! A drain is a shared value. Each member that it names withdraws its own endpoints, jobs and keys,
-//! so clients need to know nothing about drains.
+//! A drain is a shared value. Each member that it names withdraws its own endpoints, jobs and keys.
+//! Clients also drop its endpoints, because a member that is cut off never learns of its drain.
 
+use std::net::IpAddr;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::time::{Duration, SystemTime};
 
+use crate::lock::Mutex;
 use crate::model::event::Level;
 use crate::model::keys::{DRAIN_PREFIX, DRAIN_STATE_KEY};
 use crate::model::{Contact, MemberId, system_time};
@@ -23,6 +25,10 @@ pub(super) struct Applied {
     is_drained: AtomicBool,
     /// The node has been synced, so it knows the drains.
     is_known: AtomicBool,
+    /// The engine has given up the keys ahead of the next review.
+    is_anticipated: AtomicBool,
+    /// The targets of all drains. Offers use this copy, so that they never lock the shared values.
+    targets: Mutex<Vec<String>>,
 }
 
 /// How far a member has followed a drain.
@@ -66,20 +72,59 @@ pub struct DrainStatus {
 }
 
 /// Whether the target of a drain names a member. The host of the name `web3/4242` is `web3`.
+pub(crate) fn matches_target(target: &str, id: &str, name: &str, ip: IpAddr) -> bool {
+    target == id
+        || target == name
+        || name.rsplit_once('/').is_some_and(|(host, _process)| host == target)
+        || target.parse() == Ok(ip)
+}
+
 fn names(target: &str, member: &Contact) -> bool {
-    target == member.life.id.as_str()
-        || target == &*member.name
-        || member.name.rsplit_once('/').is_some_and(|(host, _process)| host == target)
-        || target.parse() == Ok(member.address.ip())
+    matches_target(target, member.life.id.as_str(), &member.name, member.address.ip())
 }
 
 impl Store {
+    /// The drains, each with its target.
+    fn drain_orders(&self, now: Time) -> impl Iterator<Item = (String, Order)> {
+        let all = self.orders(now, DRAIN_PREFIX, true).into_iter();
+        let drains = all.filter(|it| it.order.action == Order::DRAIN);
+        drains.map(|it| (it.key[DRAIN_PREFIX.len()..].to_owned(), it.order))
+    }
+
+    /// The drain that names a member.
+    pub(super) fn drain_of(&self, now: Time, member: &Contact) -> Option<Order> {
+        self.drain_orders(now).find(|(target, _)| names(target, member)).map(|(_, order)| order)
+    }
+
     /// The drain that names this node.
     pub(super) fn own_drain(&self, now: Time) -> Option<Order> {
-        let mut all = self.orders(now, DRAIN_PREFIX, true);
-        all.retain(|it| it.order.action == Order::DRAIN);
-        let own = all.first().and_then(|_| self.members.get(self.own))?;
-        all.into_iter().find(|it| names(&it.key[DRAIN_PREFIX.len()..], &own)).map(|it| it.order)
+        let mut all = self.drain_orders(now).peekable();
+        let own = all.peek().and_then(|_| self.members.get(self.own))?;
+        all.find(|(target, _)| names(target, &own)).map(|(_, order)| order)
+    }
+
+    /// Applies the start or end of any member's drain to the offers of this node's clients.
+    pub(crate) fn review_drain_targets(&self, now: Time) {
+        let targets = Vec::from_iter(self.drain_orders(now).map(|(target, _)| target));
+        let mut known = self.drain.targets.lock();
+        if *known != targets {
+            *known = targets;
+            drop(known);
+            self.update_all_offers(now);
+        }
+    }
+
+    /// Whether this node's clients must not call a member.
+    pub(super) fn is_drain_target(&self, member: &Contact) -> bool {
+        self.drain.targets.lock().iter().any(|target| names(target, member))
+    }
+
+    /// Whether a node that is about to become synced must do so without keys. The next review then
+    /// reports a change, so that the node gets its keys even if the drain has ended in between.
+    pub(crate) fn anticipate_drain(&self, now: Time) -> bool {
+        let is_drained = self.own_drain(now).is_some();
+        self.drain.is_anticipated.fetch_or(is_drained, Relaxed);
+        is_drained
     }
 
     /// Whether this node has applied a drain.
@@ -111,7 +156,7 @@ impl Store {
             // If this fails, the operator's command names this member.
             let _ = self.set_reserved_text(now, DRAIN_STATE_KEY, drain.map(|_| state));
         }
-        has_changed
+        self.drain.is_anticipated.swap(false, Relaxed) || has_changed
     }
 
     /// The IDs and states of the present members that a drain of `target` names or would name.

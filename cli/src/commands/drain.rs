@@ -14,11 +14,14 @@ use crate::output::directory::{Directory, is_random};
 use crate::output::text::escape;
 use crate::output::{Output, count_of, drains, note, time};
 use crate::session::access::witness;
-use crate::session::guest::is_transient;
+use crate::session::guest::{TRANSIENT_TAG, is_transient};
 
 /// Time in which the other members get a withdrawal that this command has seen, and in which a
 /// client that has already picked an endpoint connects.
 const CONNECT_GRACE: Duration = Duration::from_millis(250);
+
+/// Why a member that was dead from the start keeps a drain from completing.
+const CUT_OFF: &str = "is dead, but may only be cut off and still running; check its host";
 
 /// The options of `drain`.
 #[derive(Args, Debug)]
@@ -45,6 +48,12 @@ fn members(node: &Node, target: &str) -> Outcome<Vec<(String, DrainState)>> {
 
 fn ids(node: &Node, target: &str) -> Outcome<BTreeSet<String>> {
     Ok(members(node, target)?.into_iter().map(|(id, _)| id).collect())
+}
+
+/// The dead members that a drain of `target` names, and that may still be running.
+fn cut_off(node: &Node, target: &str) -> Outcome<Vec<String>> {
+    let named = node.cut_off_drain_members(target)?.into_iter();
+    Ok(named.filter(|it| !it.tags.contains_key(TRANSIENT_TAG)).map(|it| it.member).collect())
 }
 
 /// What to store for a text. A host stays a host, so that its drain covers later processes.
@@ -108,9 +117,12 @@ fn caveats(node: &Node, target: &str, affected: &BTreeSet<String>) -> Outcome<Ve
             ));
         }
     }
+    let confirmed = drains::confirmed_members(&drains);
     for election in node.elections()? {
         let mut candidates = election.candidates.iter().map(|(member, _)| member.id());
-        if candidates.clone().any(|id| affected.contains(id)) && candidates.all(is_drained) {
+        if candidates.clone().any(|id| affected.contains(id))
+            && candidates.all(|id| confirmed.contains(id))
+        {
             all.push(format!(
                 "all candidates of {:?} are drained, so it runs nowhere",
                 election.name
@@ -128,10 +140,11 @@ pub fn drain(options: &Options, out: &mut Output, new: &NewDrain) -> Outcome {
         Err(Failure::NotFound(_)) if new.force && !new.target.is_empty() => new.target.clone(),
         resolved => resolved?,
     };
-    let affected = ids(&witness, &target)?;
+    let mut affected = ids(&witness, &target)?;
     if !new.force {
         check_services(&witness, &affected)?;
     }
+    affected.extend(cut_off(&witness, &target)?);
     let order = orders::new(Order::DRAIN, new.reason.as_deref());
     orders::store(access, &witness, (&[DRAIN_PREFIX, &target].concat(), &order), new.time)?;
     let stored_at = Instant::now();
@@ -145,7 +158,9 @@ pub fn drain(options: &Options, out: &mut Output, new: &NewDrain) -> Outcome {
             DrainState::Draining => Some((id, "has withdrawn its endpoints, but still runs a job")),
             DrainState::Drained => None,
         };
-        Ok(members(&witness, &target)?.into_iter().filter_map(why).collect())
+        // Read first, so that a member that returns in between is not missed.
+        let dead = cut_off(&witness, &target)?.into_iter().map(|id| (id, CUT_OFF));
+        Ok(dead.chain(members(&witness, &target)?.into_iter().filter_map(why)).collect())
     };
     let label = directory.label(&target);
     if let Some(lines) = orders::await_members(&witness, access.timeout, affected.clone(), pending)?

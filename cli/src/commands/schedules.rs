@@ -3,17 +3,20 @@
 use std::time::{Duration, SystemTime};
 
 use clap::{Args, Subcommand};
-use cluster_gossip::{Node, Order, OrderStatus, RunStatus, ScheduleStatus, schedule_pause_key};
+use cluster_gossip::{
+    Node, Order, OrderStatus, RunStatus, ScheduleStatus, Value, schedule_pause_key,
+};
 use serde_json::json;
 
 use crate::commands::common::orders::{self, Pending, SILENT};
 use crate::commands::services::not_found;
 use crate::failure::{Failure, Outcome};
+use crate::health::applications::Applications;
 use crate::options::{Access, Options};
 use crate::output::author;
 use crate::output::directory::Directory;
 use crate::output::events::timestamp;
-use crate::output::schedules::{self, relative};
+use crate::output::schedules::relative;
 use crate::output::text::escape;
 use crate::output::{Output, time};
 use crate::session::access::{observer, witness};
@@ -70,23 +73,29 @@ fn list(access: &Access, out: &mut Output, only: Option<&str>) -> Outcome {
     let node = observer(access)?;
     let (mut all, directory) = (node.schedules()?, Directory::read(&node)?);
     all.retain(|schedule| only.is_none_or(|only| only == schedule.name));
+    let applications = Applications::read(&node)?;
+    let running = applications.running();
     if out.is_json() {
-        out.json(&all.iter().map(|schedule| schedules::json(&directory, schedule)).collect())?;
+        out.json(&all.iter().map(|it| running.schedule_json(&directory, it)).collect())?;
     } else if !all.is_empty() {
         let row = |schedule: &ScheduleStatus| {
             let failure = schedule.last_failure.as_ref();
             [
                 schedule.name.clone(),
                 format!("{} ({})", schedule.expression, schedule.timezone),
-                schedules::status(schedule).to_owned(),
-                schedules::next_run(schedule).map_or("-".into(), relative),
+                running.schedule_status(schedule).to_owned(),
+                running.next_run(schedule).map_or("-".into(), relative),
                 schedule.last_success.map_or("-".into(), relative),
                 failure.map_or("-".into(), |(at, error)| format!("{}: {error}", relative(*at))),
             ]
         };
         let head = ["SCHEDULE", "EXPRESSION", "STATUS", "NEXT RUN", "LAST SUCCESS", "LAST FAILURE"];
         out.table(head, &all.iter().map(row).collect::<Vec<_>>())?;
-        let notes = Vec::from_iter(all.iter().flat_map(|it| notes(&directory, it, only.is_some())));
+        let mut notes =
+            Vec::from_iter(all.iter().flat_map(|it| notes(&directory, it, only.is_some())));
+        notes.extend(all.iter().filter(|it| running.is_drained(it)).map(|it| {
+            format!("{} cannot run, because all its members are drained", escape(&it.name))
+        }));
         if !notes.is_empty() {
             out.line(&format!("\n{}", notes.join("\n")))?;
         }
@@ -166,9 +175,24 @@ fn pause(access: &Access, out: &mut Output, name: &str, reason: Option<&str>) ->
     out.result(&text, &json!({ "schedule": name, "paused": true, "by": order.by }))
 }
 
+fn has_pause(node: &Node, name: &str) -> bool {
+    let Ok(Some(entry)) = node.get_shared(&schedule_pause_key(name)) else { return false };
+    let Some(Value::Json(text)) = entry.value() else { return false };
+    Order::decode(&text).is_some_and(|order| order.action == Order::PAUSE)
+}
+
 fn resume(access: &Access, out: &mut Output, name: &str) -> Outcome {
     let witness = witness(access)?;
-    let schedule = find(&witness, name)?;
+    let schedule = match find(&witness, name) {
+        // The pause has outlived its schedule, and would apply to the next one of that name.
+        Err(Failure::NotFound(_)) if has_pause(&witness, name) => {
+            orders::delete(access, &witness, &schedule_pause_key(name))?;
+            let result = json!({ "schedule": name, "paused": false, "by": author::current() });
+            let text = format!("the pause of {} is removed; no member registers it", escape(name));
+            return out.result(&text, &result);
+        }
+        found => found?,
+    };
     // Resuming a schedule that is not paused would drop a slot that is being retried.
     if schedule.pause.is_none() {
         let result = json!({ "schedule": name, "paused": false, "by": null });

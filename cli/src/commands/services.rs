@@ -43,8 +43,9 @@ pub fn services(options: &Options, out: &mut Output, only: Option<&str>) -> Outc
         rows.sort();
         out.table(["SERVICE", "ENDPOINT", "MEMBER", "STATE", "SINCE", "REASON"], &rows)?;
     }
-    let is_registered = all.values().any(|service| !service.endpoints.is_empty());
-    if is_registered { Ok(()) } else { Err(not_found("service", only)) }
+    let is_found =
+        all.values().any(|it| !it.endpoints.is_empty() || !it.lost.is_empty() || it.is_down());
+    if is_found { Ok(()) } else { Err(not_found("service", only)) }
 }
 
 pub(super) fn not_found(noun: &str, name: Option<&str>) -> Failure {

@@ -1,6 +1,8 @@
 //! Drains as text and as JSON.
 
-use cluster_gossip::DrainStatus;
+use std::collections::BTreeSet;
+
+use cluster_gossip::{DrainState, DrainStatus};
 use serde_json::{Value, json};
 
 use crate::output::directory::Directory;
@@ -20,6 +22,12 @@ pub fn text(directory: &Directory, drain: &DrainStatus) -> String {
         text += &format!(": {}", escape(&drain.reason));
     }
     text
+}
+
+/// The IDs of the members that follow a drain. The others that it names may still start jobs.
+pub fn confirmed_members(drains: &[DrainStatus]) -> BTreeSet<String> {
+    let named = drains.iter().flat_map(|drain| &drain.members);
+    named.filter(|(_, state)| *state != DrainState::Active).map(|(id, _)| id.clone()).collect()
 }
 
 /// The order, without its members.

@@ -34,6 +34,51 @@ fn notes(args: &[&str]) -> String {
     notes
 }
 
+/// Repeats a drain that cannot complete, because its short timeout also bounds the connection.
+fn until_incomplete(seed: &str, target: &str, reason: &str) {
+    until(reason, || {
+        let (status, error) = failure(&["-a", seed, "drain", target, "--timeout", "3"]);
+        println!("{error}");
+        status == 4 && error.contains(reason)
+    });
+}
+
+#[test]
+fn drain_of_a_cut_off_host_is_incomplete_but_clients_drop_it() {
+    let ([a, b], seed, config) = site("cli-drain-cut");
+    let (node, _registration) = worker(&config, "web1/1");
+    await_endpoints(&a, &["web1/1"]);
+    let address = |node: &Node| node.address().unwrap().to_string();
+    node.reconfigure("test_cut", &[address(&a), address(&b)].join(",")).unwrap();
+    for other in [&a, &b] {
+        other.reconfigure("test_cut", &address(&node)).unwrap();
+    }
+    until("it is dead", || a.members().unwrap().len() == 2);
+    await_endpoints(&a, &["web1/1"]);
+    until_incomplete(&seed, "web1", "may only be cut off");
+    await_endpoints(&a, &[]);
+    text(&["-a", &seed, "undrain", "web1", "--timeout", "60"]);
+    await_endpoints(&a, &["web1/1"]);
+}
+
+#[test]
+fn drained_host_has_no_weight_at_the_moment_of_its_sync() {
+    let (_nodes, seed, config) = site("cli-drain-sync");
+    text(&["-a", &seed, "drain", "web1", "--force", "--timeout", "60"]);
+    for process in 0..10 {
+        let config = config.clone().bind("127.0.0.1:0").name(format!("web1/{process}"));
+        let node = Node::open(&config).unwrap();
+        let (start, mut me) = (Instant::now(), node.me().unwrap());
+        while !me.is_synced() {
+            assert!(start.elapsed() < LONG);
+            std::thread::yield_now();
+            me = node.me().unwrap();
+        }
+        assert_eq!(me.tags().get("cluster.weight").map(String::as_str), Some("0"));
+        node.leave(None).unwrap();
+    }
+}
+
 #[test]
 fn drained_host_has_no_endpoints_or_keys_even_after_a_restart() {
     let ([a, _b], seed, config) = site("cli-drain");
@@ -113,17 +158,16 @@ fn drain_waits_for_a_run_and_hands_over_jobs_while_the_member_votes() {
     let (ran, runs) = channel();
     let _heir = b.schedule("report", "1s", ScheduleOptions::new(), move |_| ran.send(()));
 
-    let (status, error) = failure(&["-a", &seed, "drain", "a", "--timeout", "5"]);
-    assert!(status == 4 && error.contains("still runs a job"), "{error}");
+    until_incomplete(&seed, "a", "still runs a job");
     assert!(heir.next_term(Some(LONG)).unwrap().is_some());
     drop(finish);
-    text(&["-a", &seed, "drain", "a"]);
+    text(&["-a", &seed, "drain", "a", "--timeout", "60"]);
     runs.recv_timeout(LONG).unwrap();
     assert!(starts.try_recv().is_err() && a.job_failures().unwrap().is_empty());
     assert!(b.schedules().unwrap()[0].last_failure.is_none());
 
     drop((heir, schedule));
-    text(&["-a", &seed, "undrain", "a"]);
+    text(&["-a", &seed, "undrain", "a", "--timeout", "60"]);
     leads.recv_timeout(LONG).unwrap();
     job.stop();
     thread.join().unwrap().unwrap_err();

@@ -59,11 +59,7 @@ fn service_that_ends_with_a_panic_is_down_until_it_runs_again() {
     let node = site.join("web-1");
     let registration = register(&node);
     site.until_web_is("healthy", 1, 1);
-    let unwind = std::thread::spawn(move || {
-        let _owned = (registration, node);
-        panic!("expected by the test");
-    });
-    unwind.join().unwrap_err();
+    fail(registration, node);
     site.until_web_is("down", 0, 1);
     assert_eq!(site.get("/api/health")["status"], "unhealthy");
     let series = "cluster_gossip_service_endpoints{service_name=\"web\",state=\"healthy\"} 0\n";
@@ -78,6 +74,44 @@ fn service_that_ends_with_a_panic_is_down_until_it_runs_again() {
     site.until_web_is("healthy", 1, 1);
     assert_eq!(site.events("cleared").len(), 1);
     assert_eq!(site.check().0, 0);
+}
+
+/// Ends a node, and what it runs, with a panic.
+fn fail(running: impl Send + 'static, node: Node) {
+    let unwind = std::thread::spawn(move || {
+        let _owned = (running, node);
+        panic!("expected by the test");
+    });
+    unwind.join().unwrap_err();
+}
+
+#[test]
+fn commands_without_history_count_every_lost_replica() {
+    let site = Site::open("cli-lost");
+    let with = |more: &[&'static str]| [&["-a", &site.seed, "--timeout", "60"], more].concat();
+    let [first, second, third] = ["web1/1", "web2/1", "web3/1"].map(|name| site.join(name));
+    let [one, two, three] = [&first, &second, &third].map(register);
+    let job = third.schedule("report", "1h", ScheduleOptions::new(), |_| Err("ran")).unwrap();
+    site.until_web_is("healthy", 3, 3);
+    until("it has a record", || third.get_shared("schedule:report").unwrap().is_some());
+    let until_check_says = |part: &str| until(part, || site.check().1.contains(part));
+    fail(one, first);
+    until_check_says("has 2 of 3 replicas");
+    text(&with(&["drain", "web2"]));
+    text(&with(&["undrain", "web2"]));
+    until_check_says("has 2 of 3 replicas");
+
+    fail(two, second);
+    fail((three, job), third);
+    until("all are listed", || {
+        let output = run(&with(&["services"]));
+        let listed = String::from_utf8(output.stdout).unwrap();
+        output.status.success() && listed.matches("exited with an error").count() == 3
+    });
+    until("the schedule is down", || json(&with(&["schedules", "--json"]))[0]["status"] == "down");
+    let restarted = site.join("web1/2");
+    let _registration = register(&restarted);
+    until_check_says("has 1 of 3 replicas");
 }
 
 #[test]

@@ -57,6 +57,26 @@ fn request_that_no_member_can_run_fails_and_is_withdrawn() {
     assert!(status == 4 && error.contains("withdrawn") && error.contains("(a)"), "{error}");
     until("no request is left", || a.schedules().unwrap()[0].requests.is_empty());
     assert!(a.schedules().unwrap()[0].runs.is_empty());
+    let row = &json(&["-a", &seed, "schedules", "--json"])[0];
+    assert!(row["status"] == "drained" && row["next_run"].is_null(), "{row}");
+    assert!(text(&["-a", &seed, "schedules"]).contains("all its members are drained"));
+}
+
+#[test]
+fn pause_that_has_outlived_its_schedule_can_be_ended() {
+    let ([a, _b], seed) = cluster(&Config::new().cluster("cli-stale-pause"));
+    let with = |more: &[&'static str]| [&["-a", &seed, "--timeout", "60"], more].concat();
+    let job = a.schedule("report", "1s", ScheduleOptions::new(), |_| Ok::<(), Error>(())).unwrap();
+    until("it has a record", || a.get_shared("schedule:report").unwrap().is_some());
+    text(&with(&["schedules", "pause", "report"]));
+    drop(job);
+    until("the schedule is gone", || {
+        a.unshare("schedule:report").unwrap();
+        !run(&with(&["schedules"])).status.success()
+    });
+    text(&with(&["schedules", "resume", "report"]));
+    until("the pause is gone", || a.get_shared("schedule-pause:report").unwrap().is_none());
+    assert_eq!(failure(&with(&["schedules", "resume", "other"])).0, 1);
 }
 
 #[test]

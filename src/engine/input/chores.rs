@@ -18,6 +18,7 @@ impl Engine {
         self.cx.timers.set(Timer::Housekeeping, self.cx.now + housekeeping::INTERVAL);
         self.prune_members();
         self.cx.store.age_arrivals();
+        self.cx.store.review_drain_targets(self.cx.now);
         self.cx.store.report_offers(self.cx.now, |_| true);
         self.check_self();
         self.repeat_requests();

@@ -5,9 +5,10 @@ use std::time::Duration;
 
 use crate::engine::context::Context;
 use crate::engine::effects::Effect;
+use crate::engine::members::claim::shared_tags;
 use crate::engine::membership::changes;
 use crate::model::event::kind;
-use crate::model::{Claim, JoinStage, LifeId};
+use crate::model::{Claim, JoinStage, LifeId, WEIGHT_TAG, with_tag};
 use crate::store::members::MemberView;
 
 /// Adds this node to the table and to the store.
@@ -62,9 +63,23 @@ pub(crate) fn become_synced(cx: &mut Context) {
     {
         cx.effects.push(Effect::StartedOutdated(since));
     }
+    apply_drains(cx);
     set_own_stage(cx, JoinStage::Synced);
     cx.store.set_synced();
     cx.effects.push(Effect::Synced);
+}
+
+/// Applies the drains just before the sync takes effect. A drained member's weight of 0 goes into
+/// the record that announces its stage, so that no node ever sees it as an owner.
+fn apply_drains(cx: &mut Context) {
+    cx.store.review_drain_targets(cx.now);
+    if cx.members.local().claim.stage != JoinStage::Synced
+        && cx.is_staying()
+        && cx.store.anticipate_drain(cx.now)
+        && let Some(tags) = with_tag(&cx.members.local().claim.tags, WEIGHT_TAG, "0")
+    {
+        cx.members.edit_claim(cx.me(), |claim| claim.contact_mut().tags = shared_tags(&tags));
+    }
 }
 
 /// Changes the stage in this member's record, and announces it.

@@ -89,11 +89,22 @@ impl ScheduledJob {
     }
 }
 
+/// How many milliseconds a panic waits for a schedule's thread, whose run may ignore the stop.
+const RELEASE_POLLS: u32 = 2000;
+
 impl Drop for ScheduledJob {
+    #[allow(clippy::disallowed_methods, reason = "polls for the end of a thread, with a limit")]
     fn drop(&mut self) {
         self.job.stop();
         if self.thread.thread().id() != std::thread::current().id() {
             self.job.await_work();
+            // A panic is reported only if it drops the node's last handle, and the thread has one.
+            for _ in 0..RELEASE_POLLS {
+                if !std::thread::panicking() || self.thread.is_finished() {
+                    break;
+                }
+                std::thread::sleep(Duration::from_millis(1));
+            }
         }
     }
 }

@@ -1,5 +1,5 @@
-//! Computes each service's offer, keeps it until an entry or a member changes, and notifies
-//! subscriptions if the new offer differs.
+//! Computes each service's offer, keeps it until an entry, a member or a drain changes, and
+//! notifies subscriptions if the new offer differs.
 //!
 //! An offer is recomputed at the next read, or immediately if the service has a subscription.
 
@@ -141,6 +141,14 @@ impl Store {
         }
     }
 
+    /// Call it after a change that may affect any service.
+    pub(in crate::store) fn update_all_offers(&self, now: Time) {
+        for cached in self.services.clients.0.lock().values_mut() {
+            cached.valid_until = None;
+        }
+        self.report_offers(now, |_| true);
+    }
+
     /// Call it after these members have changed.
     pub(in crate::store) fn update_offers_of(
         &self,
@@ -191,7 +199,8 @@ impl Store {
 
     /// The offer, and the time at which it may change without any write.
     fn compute_offer(&self, now: Time, name: &str) -> (Offer, Time) {
-        let (all, own) = (self.registrants(now, name), self.own_ip());
+        let (mut all, own) = (self.registrants(now, name), self.own_ip());
+        all.retain(|it| !self.is_drain_target(&it.member));
         let expiry = all.iter().map(|it| it.view.entry.head().expires).min().unwrap_or(Time::NEVER);
         let (present, mut departed): (Vec<_>, Vec<_>) =
             all.into_iter().partition(|it| it.member.status.is_present());

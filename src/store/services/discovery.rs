@@ -11,6 +11,7 @@ use crate::error::{Error, Result, Status, shown};
 use crate::model::keys::check_name;
 use crate::model::{EndpointState, MemberStatus, is_loopback_endpoint};
 use crate::store::Store;
+use crate::store::drains::drain_text;
 use crate::time::Time;
 
 /// One member's endpoint of a service.
@@ -77,7 +78,14 @@ impl Store {
             let remedy = "register it without a host, as in \"http://:8080\"";
             return format!("{endpoint} is a loopback address on another host; {remedy}");
         }
-        format!("{endpoint} is withdrawn, because {}", one.reason)
+        // Its member may not have applied the drain.
+        let all = self.registrants(now, name);
+        let registrant = all.iter().find(|it| it.member.life.id.as_str() == one.member);
+        let reason = match registrant.and_then(|it| self.drain_of(now, &it.member)) {
+            Some(drain) => format!("it is {}", drain_text(&drain)),
+            None => one.reason,
+        };
+        format!("{endpoint} is withdrawn, because {reason}")
     }
 
     /// Whether a client should stop waiting for a reply from `url`, and ask another instance.

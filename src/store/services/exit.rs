@@ -53,7 +53,8 @@ impl Store {
         }
         let name = one_line(&self.settings().name, usize::MAX);
         let error = one_line(&error_text(error, ERROR_MAX), ERROR_MAX);
-        let text = format!("{name}\n{error}\n{}", lines.join("\n"));
+        let uptime = self.members.get(self.own).map_or(0, |own| now.since(own.since).as_millis());
+        let text = format!("{name}\n{error}\n{}\nuptime {uptime}", lines.join("\n"));
         let (type_url, value) = value::encode(Plain::Text(&text));
         // The first entry of a journal follows the sequence number 0.
         let value = [&[0], &value[..]].concat();

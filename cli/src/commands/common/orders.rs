@@ -71,7 +71,8 @@ pub fn await_members(
         let mut missing = pending()?;
         for member in witness.all_members()? {
             if member.status() == MemberStatus::Dead && unconfirmed.contains(member.id()) {
-                missing.insert(member.id().to_owned(), "was declared dead before it confirmed");
+                let why = "was declared dead before it confirmed";
+                missing.entry(member.id().to_owned()).or_insert(why);
             }
         }
         if missing.is_empty() {

@@ -23,7 +23,7 @@ use crate::output::directory::Directory;
 use crate::output::elections;
 use crate::output::events;
 use crate::output::text::clip;
-use crate::output::{accusation_json, ban_json, entry_json, schedules, services, show};
+use crate::output::{accusation_json, ban_json, entry_json, services, show};
 
 /// Maximum number of entries in one answer, unless the request has a limit.
 const ENTRIES_MAX: usize = 1000;
@@ -195,7 +195,8 @@ async fn all_services(State(site): State<Arc<Site>>) -> Answer<Json> {
 /// All schedules, ordered by name.
 async fn all_schedules(State(site): State<Arc<Site>>) -> Answer<Json> {
     let (all, directory) = (site.node.schedules()?, Directory::read(&site.node)?);
-    Ok(Json(all.iter().map(|schedule| schedules::json(&directory, schedule)).collect()))
+    let snapshot = site.snapshot();
+    Ok(Json(all.iter().map(|it| snapshot.running.schedule_json(&directory, it)).collect()))
 }
 
 /// Parameters of `/api/shared`, as those of `/api/entries`.

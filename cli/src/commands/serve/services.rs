@@ -100,9 +100,9 @@ pub fn schedule_rows(site: &Site) -> Answer<Vec<Value>> {
     let row = |schedule: &ScheduleStatus| {
         let status = snapshot.running.schedule_status(schedule);
         let leader = schedule.leader.as_deref();
-        let mut row = schedules::json(&directory, schedule);
+        let mut row = snapshot.running.schedule_json(&directory, schedule);
         row["key"] = json!(schedule.name);
-        (row["status"], row["urgency"]) = (status.into(), urgency(status).into());
+        row["urgency"] = urgency(status).into();
         row["leader"] =
             json!(leader.map(|id| json!({ "member": id, "name": directory.display_name(id) })));
         row["is_retry"] = schedule.next_attempt.is_some().into();
@@ -113,7 +113,7 @@ pub fn schedule_rows(site: &Site) -> Answer<Vec<Value>> {
         }
         row["relative"] = json!({
             "running_since": relative(schedule.running_since),
-            "next_run": schedules::next_run(schedule).map(schedules::upcoming),
+            "next_run": snapshot.running.next_run(schedule).map(schedules::upcoming),
             "last_success": relative(schedule.last_success),
             "last_failure": relative(schedule.last_failure.as_ref().map(|(at, _)| *at)),
         });

@@ -7,7 +7,7 @@ use ratatui::text::Span;
 use super::screen::Screen;
 use crate::health::applications::ServiceState;
 use crate::health::finding::first_of;
-use crate::output::schedules::{next_run, relative, upcoming};
+use crate::output::schedules::{relative, upcoming};
 
 pub const SERVICE_COLUMNS: [&str; 4] = ["SERVICE", "STATUS", "HEALTHY", "RUNS ON"];
 pub const SCHEDULE_COLUMNS: [&str; 4] = ["SCHEDULE", "STATUS", "NEXT RUN", "LAST SUCCESS"];
@@ -33,7 +33,7 @@ pub fn schedules(screen: &Screen) -> Vec<Row> {
         [
             schedule.name.clone().into(),
             status(screen, screen.health.running.schedule_status(schedule)),
-            next_run(schedule).map_or("-".into(), upcoming).into(),
+            screen.health.running.next_run(schedule).map_or("-".into(), upcoming).into(),
             schedule.last_success.map_or("-".into(), relative).into(),
         ]
     };

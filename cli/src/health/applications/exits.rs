@@ -10,7 +10,8 @@ use crate::failure::Outcome;
 use crate::health::history::Seconds;
 use crate::output::age;
 
-/// Its entry has the member's name, the error, and a line for each service and schedule.
+/// Its entry has the member's name, the error, a line for each service and schedule, and the
+/// member's uptime.
 const JOURNAL: &str = "cluster:exit";
 
 /// Bounds the wait for journals that never arrive, such as those over the CLI's limits.
@@ -36,7 +37,9 @@ pub(super) fn read(node: &Node, now: Seconds) -> Outcome<BTreeMap<String, Vec<Ex
         let mut lines = text.split('\n').map(str::to_owned);
         let Some((name, error)) = lines.next().zip(lines.next()) else { continue };
         let at = now - age(&entry).as_secs_f64();
-        let exit = Exit { member: entry.member().to_owned(), name, error, at };
+        let uptime = text.rsplit_once("\nuptime ").and_then(|(_, ms)| ms.parse().ok());
+        let started = at - Duration::from_millis(uptime.unwrap_or(0)).as_secs_f64();
+        let exit = Exit { member: entry.member().to_owned(), name, error, started, at };
         lines.for_each(|line| exits.entry(line).or_default().push(exit.clone()));
     }
     Ok(exits)

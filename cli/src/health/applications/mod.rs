@@ -9,7 +9,7 @@ mod replica_set;
 mod service;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::time::{Duration, Instant};
+use std::time::{Duration, Instant, SystemTime};
 
 use cluster_gossip::{
     Accusation, Config, EndpointState, MemberStatus, Node, Query, SCHEDULE_RECORD_PREFIX,
@@ -21,7 +21,8 @@ use super::endpoints::{is_healthy, is_unhealthy};
 use super::finding::Finding;
 use crate::failure::Outcome;
 use crate::output::directory::Directory;
-use crate::output::{age, schedules};
+use crate::output::events::timestamp;
+use crate::output::{age, drains, schedules};
 pub use replica_set::Lost;
 use replica_set::{Accused, Condition, Context, Exit, ReplicaSet, Sighting};
 pub use service::ServiceState;
@@ -40,13 +41,40 @@ pub struct Running {
     pub services: ByName<ServiceState>,
     /// The schedules whose last member was not stopped cleanly, with the members that they lack.
     pub lost_schedules: ByName<Vec<Lost>>,
+    /// The members that have confirmed a drain.
+    drained: BTreeSet<String>,
 }
 
 impl Running {
     /// A schedule's status, which tells a lost schedule from one that was stopped.
     pub fn schedule_status(&self, schedule: &ScheduleStatus) -> &'static str {
-        let is_lost = self.lost_schedules.contains_key(&schedule.name);
-        if is_lost { "down" } else { schedules::status(schedule) }
+        match schedules::status(schedule) {
+            _ if self.lost_schedules.contains_key(&schedule.name) => "down",
+            "waiting" if self.is_drained(schedule) => "drained",
+            status => status,
+        }
+    }
+
+    /// Whether a schedule has members, but all of them are drained.
+    pub fn is_drained(&self, schedule: &ScheduleStatus) -> bool {
+        !schedule.members.is_empty() && schedule.members.iter().all(|id| self.drained.contains(id))
+    }
+
+    /// A schedule's next run, if any member can start it.
+    pub fn next_run(&self, schedule: &ScheduleStatus) -> Option<SystemTime> {
+        schedules::next_run(schedule).filter(|_| !self.is_drained(schedule))
+    }
+
+    /// A schedule as JSON, with the status and the next run from above.
+    pub fn schedule_json(
+        &self,
+        directory: &Directory,
+        schedule: &ScheduleStatus,
+    ) -> serde_json::Value {
+        let mut json = schedules::json(directory, schedule);
+        json["status"] = self.schedule_status(schedule).into();
+        json["next_run"] = self.next_run(schedule).map(timestamp).into();
+        json
     }
 }
 
@@ -56,6 +84,7 @@ pub struct Applications {
     services: ByName<ReplicaSet>,
     schedules: ByName<ReplicaSet>,
     running: Running,
+    has_history: bool,
 }
 
 impl Applications {
@@ -66,6 +95,7 @@ impl Applications {
             services: ByName::new(),
             schedules: ByName::new(),
             running: Running::default(),
+            has_history: false,
         })
     }
 
@@ -101,12 +131,14 @@ impl Applications {
         });
         let cx = Context { now, keep: self.keep.as_secs_f64(), accused: accused.collect() };
         let exits = exits::read(node, now)?;
+        let uptimes = self.initial_uptimes(node)?;
         let sighting = |member: &str, endpoint: &str, condition, age: Duration| Sighting {
             member: member.to_owned(),
             name: directory.display_name(member).to_owned(),
             endpoint: endpoint.to_owned(),
             condition,
             since: now - age.as_secs_f64(),
+            started: now - uptimes.get(member).map_or(age, |it| age.max(*it)).as_secs_f64(),
         };
 
         let of_endpoint =
@@ -148,13 +180,23 @@ impl Applications {
                     .and_then(|name| lost_schedules.remove(name));
             }
         }
-        self.running = Running { services, lost_schedules };
+        let drained = drains::confirmed_members(&node.drains()?);
+        self.running = Running { services, lost_schedules, drained };
         Ok(())
+    }
+
+    /// The members' uptimes at the first update, and nothing later. An endpoint's age restarts with
+    /// each change of its state, so it dates only the replicas that appear between two updates.
+    fn initial_uptimes(&mut self, node: &Node) -> Outcome<BTreeMap<String, Duration>> {
+        if std::mem::replace(&mut self.has_history, true) {
+            return Ok(BTreeMap::new());
+        }
+        Ok(node.members()?.iter().map(|it| (it.id().to_owned(), it.status_age())).collect())
     }
 
     /// `reported` are the dead members that have a finding of their own.
     pub fn findings(&self, reported: &BTreeSet<&str>) -> Vec<Finding> {
-        let Running { services, lost_schedules } = &self.running;
+        let Running { services, lost_schedules, .. } = &self.running;
         let of_service =
             |(name, it): (&String, _)| findings::of_service(name, it, reported, self.keep);
         let of_schedule =

@@ -39,6 +39,8 @@ pub(super) struct Sighting {
     pub condition: Condition,
     /// When this condition began.
     pub since: Seconds,
+    /// When the replica began to run. Only its first sighting counts.
+    pub started: Seconds,
 }
 
 /// A member's report of the error that has ended it.
@@ -47,6 +49,7 @@ pub(super) struct Exit {
     pub member: String,
     pub name: String,
     pub error: String,
+    pub started: Seconds,
     pub at: Seconds,
 }
 
@@ -96,7 +99,7 @@ struct Replica {
 
 impl Replica {
     fn new(last: Sighting) -> Replica {
-        let (started, suspected, ending) = (last.since, None, None);
+        let (started, suspected, ending) = (last.started, None, None);
         Replica { last, started, is_withdrawn: false, suspected, is_successor: false, ending }
     }
 
@@ -174,11 +177,11 @@ impl ReplicaSet {
 
     /// The report can arrive after the replica has vanished, or without it ever being seen.
     fn blame(&mut self, exit: &Exit) {
-        let Exit { member, name, error, at } = exit.clone();
+        let Exit { member, name, error, started, at } = exit.clone();
         let replica = self.replicas.entry(member.clone()).or_insert_with(|| {
             let (endpoint, condition) = (String::new(), Condition::Idle);
             let ending = Some(Ending { how: End::Stopped, at, noticed: at, is_replaced: false });
-            let last = Sighting { member, name, endpoint, condition, since: at };
+            let last = Sighting { member, name, endpoint, condition, since: at, started };
             Replica { ending, ..Replica::new(last) }
         });
         // With a fixed ID, the report may be that of an earlier process.

@@ -26,6 +26,7 @@ impl Scene {
             endpoint: String::new(),
             condition,
             since,
+            started: since,
         });
         self.set.update(seen.collect(), &self.exits, &self.cx);
         self
@@ -53,7 +54,8 @@ impl Scene {
 
     fn fail(&mut self, id: &str) -> &mut Scene {
         let (error, at) = ("no db".into(), self.cx.now + 5.0);
-        self.exits.push(Exit { member: id.into(), name: id.into(), error, at });
+        let started = self.running.get(id).map_or(at, |(_, since)| *since);
+        self.exits.push(Exit { member: id.into(), name: id.into(), error, started, at });
         self.stop(id)
     }
 
