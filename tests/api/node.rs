@@ -490,7 +490,10 @@ fn alerts_dashboard_and_docs_name_existing_metrics() {
             let is_served = ["finding", "service_members"].iter().any(|part| name.contains(part));
             // These need a registration, and that file checks them too.
             let is_registered = name.contains("_service_endpoints") || name.contains("_schedule_");
+            // This one needs a drain, and cli/tests/command/drain.rs checks it.
+            let is_drain = name == "cluster_gossip_drained_members";
             let exists = is_added
+                || is_drain
                 || is_served
                 || is_registered
                 || metrics.contains(&format!("# TYPE {name} "));

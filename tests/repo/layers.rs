@@ -56,6 +56,8 @@ const ROOMS: [(&str, &[&str]); 3] = [
             "messages",
             "services",
             "leaders",
+            "drains",
+            "orders",
             "redaction",
             "rejected",
             "roster",

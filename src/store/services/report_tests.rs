@@ -47,6 +47,8 @@ fn demand_for_arbitrary_names_is_bounded() {
 #[test]
 fn new_reason_keeps_the_age_of_the_state() {
     let store = store();
+    // Until then, the reason is that the node is not synced.
+    store.set_synced();
     let address = ServiceAddress::parse("http://:81").unwrap();
     let registration = store.register_service(at(100), ("web", address), false, true).unwrap();
     let entry = |now| store.get_own(now, "cluster:service/web").unwrap();
