@@ -266,18 +266,13 @@ threading.Event().wait()
 @posix
 def test_second_signal_does_not_wait_for_a_job(node):
     code = """
-from cluster_gossip import _termination
 os.environ["CLUSTER_GOSSIP_LEAVE_TIMEOUT"] = "5m"
 def work(lead):
-    signal.raise_signal(signal.SIGTERM)
-    while not _termination._stopping:
-        time.sleep(0.01)
     while True:
+        signal.raise_signal(signal.SIGTERM)
         time.sleep(0.1)
-        signal.raise_signal(signal.SIGHUP)
 join().run_as_leader("job", work, quorum=0)
 """
     child = program(JOIN + code, node.setting("cluster"), node.address)
-    # The departure that the second signal forces also lets the first signal end the process.
-    assert ending(child)[0] in (-signal.SIGHUP, -signal.SIGTERM)
+    assert ending(child)[0] == -signal.SIGTERM
     assert ended_as(node) == MemberStatus.LEFT
