@@ -315,7 +315,6 @@ impl Engine {
         let to = self.cx.outbox.routes.advertised(to);
         self.cx.counters.unreachables += u64::from(!matches!(report, Report::TooBig(_)));
         if report == Report::PortClosed {
-            self.messaging.on_process_gone(&self.cx, to, None);
             self.joining.seeds.on_port_closed(&mut self.cx, to);
         }
         match report {

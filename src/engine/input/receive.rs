@@ -524,7 +524,7 @@ impl Engine {
     fn handle_wrong_target(&mut self, sender: Sender, life: LifeId, token: u64) {
         let at = Target { address: sender.address, nonce: life };
         self.detector.on_wrong_target(&mut self.cx, at, token);
-        self.messaging.on_process_gone(&self.cx, sender.address, Some(life));
+        self.messaging.on_replaced(&self.cx, at);
         comeback::keep_banned_out(&mut self.cx, life);
         if let Some(departure) = self.lifecycle.departure() {
             departure.on_wrong_target(&self.cx, at, token);

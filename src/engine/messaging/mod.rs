@@ -19,11 +19,11 @@ mod undelivered;
 mod unmet;
 mod witness;
 
-use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
 use crate::engine::context::Context;
+use crate::engine::link::outbox::Target;
 use crate::engine::timers::Timer;
 use crate::model::{LifeId, MemberStatus};
 use crate::store::messages::receipts::Progress;
@@ -176,18 +176,14 @@ impl Messaging {
         }
     }
 
-    /// Handles evidence that the process at an address has ended. `life` names it, if known.
-    /// A stopping node cannot wait for the failure detector's verdict.
-    pub(crate) fn on_process_gone(&mut self, cx: &Context, at: SocketAddr, life: Option<LifeId>) {
-        if cx.store.flush.has_messages() {
-            let is_gone = |peer: &LifeId| {
-                life.is_none_or(|life| life == *peer)
-                    && cx.members.target(*peer).is_some_and(|to| to.address == at)
-            };
-            let peers = self.lanes.unacknowledged().map(|(peer, _)| peer);
-            for peer in peers.filter(is_gone).collect::<Vec<_>>() {
-                self.lanes.reset(cx, peer);
-            }
+    /// Handles the answer that another process has a member's address. A stopping node cannot wait
+    /// for the failure detector's verdict.
+    ///
+    /// An ICMP "port unreachable" is no such proof. Example: A stops while a firewall rejects its
+    /// packets to B for 300 ms. B still runs, and gets A's last messages if A keeps retransmitting.
+    pub(crate) fn on_replaced(&mut self, cx: &Context, old: Target) {
+        if cx.store.flush.has_messages() && cx.members.target(old.nonce) == Some(old) {
+            self.lanes.reset(cx, old.nonce);
         }
     }
 

@@ -12,7 +12,7 @@ use gossip_sim::checks::messages::{Messengers, WORK};
 use gossip_sim::faults::forge::{Forger, raw};
 use gossip_sim::faults::forged_messages;
 use gossip_sim::run::{MS, SECOND, cluster, converge, must, seeds};
-use gossip_sim::world::{Carries, Latency, Proxy, World};
+use gossip_sim::world::{Carries, Firewall, Latency, Proxy, World};
 
 use crate::helpers::{deployment, noise, until_dead, until_whole};
 
@@ -298,6 +298,41 @@ fn flush_outlasts_leave_timeout_only_for_receivers_that_make_progress() {
     assert!(test.world.nodes[0].store.state_and_why().1.contains("lost: m2 did not acknowledge"));
     test.run(20 * SECOND);
     assert_eq!(test.gaps_and_owed(2), (1, 100));
+}
+
+#[test]
+fn last_messages_outlast_a_rejecting_firewall_or_are_reported_as_lost() {
+    for (outage, arrives) in [(300 * MS, true), (3 * SECOND, false)] {
+        let mut test = Test::new(0, 3, LARGE);
+        test.world.cuts.firewall = Firewall::Rejects;
+        test.world.partition(&[2]);
+        assert_eq!(test.send(To::All, 100), Ok(2));
+        test.world.leave(0);
+        test.run(outage);
+        test.world.heal();
+        test.run(20 * SECOND);
+        assert_eq!(test.world.nodes[0].store.leave_result(), Some(arrives));
+        assert_eq!(test.gaps_and_owed(2).1, usize::from(!arrives));
+        assert_eq!(test.gaps_and_owed(2).0 == 0, arrives);
+    }
+}
+
+#[test]
+fn senders_that_stop_together_do_not_wait_for_each_other() {
+    for seed in seeds(25) {
+        let mut test = Test::new(seed, 4, LARGE);
+        for node in 0..4 {
+            for sender in node..4 {
+                _ = test.apps.send(&mut test.world, sender, To::All, 100);
+            }
+            test.world.leave(node);
+            test.run(MS / 5 * (seed % 25) as u32);
+        }
+        test.run(900 * MS);
+        for node in &test.world.nodes {
+            assert_eq!(node.store.leave_result(), Some(true), "seed {seed}");
+        }
+    }
 }
 
 #[test]

@@ -49,7 +49,8 @@ pub const TABLE: &[Configuration] = &[
     row("shared", 4, 0.3, shared, &[INHERITANCE]),
     row("rollouts", 2, 4.0, rollouts, &[ROLLOUT]),
     row("roster", 2, 0.2, roster, &[ROSTER]),
-    row("messages", 9, 0.5, messages, &[MESSAGES]),
+    row("messages", 8, 0.5, messages, &[MESSAGES]),
+    row("departures", 1, 0.05, departures, &[]),
     row("latency", 6, 0.5, latency, &[LATENCY]),
     row("members-5", 5, 0.2, members_5, &[]),
     row("small", 6, 0.8, small, &[]),
@@ -153,6 +154,13 @@ fn latency(seed: u64) -> Adversary {
 fn messages(seed: u64) -> Adversary {
     Adversary { invariants: seed % 8 < 2, ..short(6, &[Workload::Messages, Workload::Requests]) }
         .swarm(seed)
+}
+
+/// Senders leave during outages and pauses that are too short for the failure detector.
+fn departures(_seed: u64) -> Adversary {
+    use Fault::*;
+    let only = vec![Partition, Join, Isolate, Leave, Pause];
+    Adversary { time: 4 * SECOND, faults: 10, only, ..short(3, &[Workload::Messages]) }
 }
 
 /// Short runs of three or five members, in which the faults strike the same members repeatedly.

@@ -93,7 +93,9 @@ impl History {
         let has_gap = |pair: Pair| covers(self.gaps.get(&(pair, delivery.1.is_none())));
         let is_disturbed = |node: usize| world.nodes[node].disturbed >= self.healthy_at;
         let leave_result = world.nodes[from].store.leave_result();
-        let was_cut_off = any(&|to| covers(self.separations.get(&(from, to))));
+        // A leave times out sooner than the failure detector declares anybody dead.
+        let was_cut_off =
+            leave_result == Some(false) || any(&|to| covers(self.separations.get(&(from, to))));
         let is_heard = || world.members().into_iter().any(|node| ledger.has_seen_exit(node, from));
         // A survivor that has listed the sender has also seen it die or leave.
         let is_unknown = || !world.members().into_iter().any(|n| ledger.has_seen_absence(n, from));
