@@ -186,16 +186,22 @@ impl Sync {
         }
     }
 
-    /// Compares again as soon as a joining node has all entries that it knows to be missing,
-    /// because its application waits for the result.
-    pub(super) fn confirm_if_complete(&mut self, cx: &mut Context, peer: LifeId, owner: LifeId) {
+    /// Notes that entries of `owner` have arrived from `peer`.
+    pub(super) fn on_entries(&mut self, cx: &mut Context, peer: LifeId, owner: LifeId) {
         let awaited = &mut self.exchange.awaited;
         let held = cx.members.get(owner).map_or(0, |member| member.log.held().watermark);
         if awaited.get(&owner).is_some_and(|watermark| *watermark <= held) {
             awaited.remove(&owner);
-            if awaited.is_empty() && !cx.store.is_synced() && cx.pace.may_compare_more(cx.now) {
-                self.request(cx, peer);
-            }
+            self.confirm_if_complete(cx, peer);
+        }
+    }
+
+    /// Compares again as soon as a joining node has all entries that it knows to be missing,
+    /// because its application waits for the result.
+    fn confirm_if_complete(&mut self, cx: &mut Context, peer: LifeId) {
+        let is_complete = self.exchange.awaited.is_empty();
+        if is_complete && !cx.store.is_synced() && cx.pace.may_compare_more(cx.now) {
+            self.request(cx, peer);
         }
     }
 
@@ -204,7 +210,13 @@ impl Sync {
         if cx.store.is_synced() {
             self.exchange.awaited = HashMap::default();
         } else {
-            let rows = rows.iter().filter(|row| lacking.contains(&row.nonce));
+            // The entries of an unknown member follow once its address is validated.
+            let is_unknown = |row: &DigestRow| {
+                row.status.is_present()
+                    && row.held.watermark > 0
+                    && cx.members.claim(row.nonce).is_none()
+            };
+            let rows = rows.iter().filter(|row| lacking.contains(&row.nonce) || is_unknown(row));
             self.exchange.awaited.extend(rows.map(|row| (row.nonce, row.held.watermark)));
         }
     }
@@ -315,7 +327,9 @@ impl Sync {
             return;
         }
         if relation == Relation::Member && !cx.store.is_synced() {
-            self.holes.on_rows(sender, &statement, request.as_ref().map(|r| r.sent));
+            if self.holes.on_rows(cx, sender, &statement, request.as_ref().map(|r| r.sent)) {
+                self.confirm_if_complete(cx, sender);
+            }
             self.coverage = Coverage::of(cx, sender, &statement, is_explained);
         }
         let is_comparison = statement.digest.is_some() || statement.range.is_some();

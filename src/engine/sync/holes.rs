@@ -67,21 +67,27 @@ impl Holes {
     /// Notes what a member states that it holds. Only answers count, because a statement that the
     /// supplier has sent on its own may be older than the overwrite. `requested`: when this node
     /// sent the request that the statement answers.
+    ///
+    /// Returns whether this is the answer to a query, and has filled the last hole.
     pub(super) fn on_rows(
         &mut self,
+        cx: &Context,
         sender: LifeId,
         statement: &Statement,
         requested: Option<Time>,
-    ) {
+    ) -> bool {
         let may_answer_query = statement.purpose == Purpose::Inform && statement.range.is_none();
+        let mut is_answered = false;
         for row in &statement.rows {
             if let Some(hole) = self.0.get_mut(&row.nonce).filter(|hole| hole.supplier == sender)
                 && hole.end <= row.held.end()
                 && (requested >= Some(hole.received) || hole.is_queried && may_answer_query)
             {
+                is_answered |= may_answer_query && hole.goal.is_none();
                 hole.goal = Some(hole.goal.unwrap_or(u64::MAX).min(row.held.end()));
             }
         }
+        is_answered && !self.0.iter().any(|(owner, hole)| hole.is_awaited(cx, *owner))
     }
 
     /// Notes that this node holds everything that a peer has held after the time `requested`.

@@ -110,7 +110,7 @@ impl Sync {
         if arrived.lacks_entries {
             self.contents.await_memory(cx);
         }
-        self.confirm_if_complete(cx, sender, segment.head.owner);
+        self.on_entries(cx, sender, segment.head.owner);
         arrived.is_news
     }
 

@@ -148,3 +148,20 @@ fn lone_process_on_loopback_leads_at_once_unless_a_lease_may_run() {
         assert!(world.run_until(2 * SECOND, MS, leads));
     }
 }
+
+#[test]
+fn newcomer_beside_several_writers_waits_for_no_timer() {
+    for seed in seeds(60) {
+        let latency = Latency::exponential(MS / 20, MS / 5);
+        let mut world = World::new(seed, Network { latency, ..Network::default() });
+        for node in 0..3 + seed as usize % 4 {
+            world.start(&format!("m{node}"), &[0][..node.min(1)], |_| ());
+            world.run(SECOND);
+            world.set_int(node, "load", 1);
+        }
+        (0..2000).for_each(|key| world.set_int(0, &format!("key{key}"), key));
+        world.run(15 * SECOND);
+        let node = world.start("newcomer", &[0], |_| ());
+        assert!(world.run_until(40 * MS, MS, |w| w.nodes[node].store.is_synced()), "seed {seed}");
+    }
+}
