@@ -48,7 +48,10 @@ fn parse() -> Result<Cli, clap::Error> {
         matches.value_source("timeout") == Some(ValueSource::CommandLine);
     cli.options.access.is_candidate = matches.subcommand_name() == Some("lead");
     cli.options.access.is_writer = cli.command.is_writer();
-    cli.options.access.settings = options::all_settings(Cli::command())?;
+    // Parsing takes a tenth of a short command's time, so it is repeated only if necessary.
+    if !cli.options.access.settings.is_empty() {
+        cli.options.access.settings = options::all_settings(Cli::command())?;
+    }
     Ok(cli)
 }
 

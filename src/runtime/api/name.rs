@@ -64,15 +64,18 @@ pub fn cluster_names(address: &str, timeout: Duration) -> Result<BTreeSet<String
     let open: Vec<_> = open.into_iter().filter_map(|(s, all)| Some((all, s.ok()?))).collect();
     let request = request()?;
     while clock::now() < until {
-        for (all, socket) in &open {
+        let ask = |(all, socket): &(Vec<SocketAddr>, UdpSocket)| {
+            let own = socket.local_addr();
+            let asked = own.map_or(all.clone(), |own| users::without_closed_ports(all, own));
             // This host may have no route to an address.
-            all.iter().for_each(|to| drop(socket.send_to(&request, to)));
-        }
+            asked.iter().for_each(|to| drop(socket.send_to(&request, to)));
+            asked
+        };
+        let asked: Vec<_> = open.iter().map(ask).collect();
         let round = (clock::now() + REPEAT_INTERVAL).min(until);
-        for (all, socket) in &open {
+        for ((all, socket), mut awaited) in open.iter().zip(asked) {
             let Some((first, from)) = answer(socket, round.since(clock::now())) else { continue };
             let (mut names, end) = (BTreeSet::from([first]), clock::now() + SPREAD);
-            let mut awaited = users::without_closed_ports(all, from);
             awaited.retain(|address| all.len() > 1 && *address != from);
             while !awaited.is_empty() && clock::now() < end {
                 if let Some((name, from)) = answer(socket, end.since(clock::now())) {

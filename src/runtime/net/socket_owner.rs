@@ -9,8 +9,14 @@ pub(crate) type User = u32;
 
 /// The owner of the socket that receives what `from` sends to `to`. `None` if there is no such
 /// socket, or if the system does not tell.
-#[cfg(target_os = "linux")]
 pub(super) fn of_receiver(protocol: Protocol, from: SocketAddr, to: SocketAddr) -> Option<User> {
+    lookup()(protocol, from, to)
+}
+
+/// Returns [`of_receiver`] for many calls. They share a netlink socket, because opening that costs
+/// several times as much as a lookup.
+#[cfg(target_os = "linux")]
+pub(super) fn lookup() -> impl Fn(Protocol, SocketAddr, SocketAddr) -> Option<User> {
     use std::io::Read;
 
     use socket2::{Domain, Socket, Type};
@@ -21,25 +27,27 @@ pub(super) fn of_receiver(protocol: Protocol, from: SocketAddr, to: SocketAddr) 
     const HEADER: usize = 16;
     const UID: usize = HEADER + 64;
 
-    let open =
-        || Socket::new(libc::AF_NETLINK.into(), Type::DGRAM, Some(libc::NETLINK_SOCK_DIAG.into()));
-    // Dropped in reverse order: the socket before its guard.
-    let (_guard, mut socket) = fork::guarded(open).ok()?;
     // The kernel replies during the send.
-    socket.set_nonblocking(true).ok()?;
-    // For TCP, the request starts with the socket's own end. For UDP, it describes a datagram.
-    let ends = if protocol == Protocol::TCP { [to, from] } else { [from, to] };
-    socket.send(&request(Domain::for_address(to).into(), protocol.into(), ends)).ok()?;
-    let mut reply = [0; 1024];
-    let length = socket.read(&mut reply).ok()?;
-    let is_found = length >= UID + 4 && reply[4..6] == SOCK_DIAG_BY_FAMILY.to_ne_bytes();
-    is_found.then_some(User::from_ne_bytes(*reply[UID..].first_chunk()?))
+    let (kind, diag) = (Type::DGRAM.nonblocking(), Some(libc::NETLINK_SOCK_DIAG.into()));
+    let opened = fork::guarded(|| Socket::new(libc::AF_NETLINK.into(), kind, diag));
+    // A tuple is dropped in order: the socket before its guard.
+    let opened = opened.ok().map(|(guard, socket)| (socket, guard));
+    move |protocol, from, to| {
+        let mut socket = &opened.as_ref()?.0;
+        // For TCP, the request starts with the socket's own end. For UDP, it describes a datagram.
+        let ends = if protocol == Protocol::TCP { [to, from] } else { [from, to] };
+        socket.send(&request(Domain::for_address(to).into(), protocol.into(), ends)).ok()?;
+        let mut reply = [0; 1024];
+        let length = socket.read(&mut reply).ok()?;
+        let is_found = length >= UID + 4 && reply[4..6] == SOCK_DIAG_BY_FAMILY.to_ne_bytes();
+        is_found.then_some(User::from_ne_bytes(*reply[UID..].first_chunk()?))
+    }
 }
 
-/// Always `None`: this system does not tell.
+/// Finds no owner: this system does not tell.
 #[cfg(not(target_os = "linux"))]
-pub(super) fn of_receiver(_: Protocol, _: SocketAddr, _: SocketAddr) -> Option<User> {
-    None
+pub(super) fn lookup() -> impl Fn(Protocol, SocketAddr, SocketAddr) -> Option<User> {
+    |_, _, _| None
 }
 
 #[cfg(target_os = "linux")]

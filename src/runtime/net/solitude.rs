@@ -9,7 +9,7 @@ use socket2::Protocol;
 
 use crate::config::settings::Settings;
 use crate::runtime::net::port_label::{count_members, is_of_other_cluster};
-use crate::runtime::net::socket_owner::of_receiver;
+use crate::runtime::net::socket_owner::lookup;
 use crate::wire::packet;
 
 /// Whether the kernel shows that the node at `local` is alone. Only Linux does.
@@ -20,7 +20,8 @@ pub(crate) fn is_alone(settings: &Settings, local: SocketAddr) -> bool {
     let Some(range) = settings.port_range().filter(|_| local.ip().is_loopback()) else {
         return false;
     };
-    let is_open = |at| of_receiver(Protocol::UDP, local, at).is_some();
+    let owner = lookup();
+    let is_open = |at| owner(Protocol::UDP, local, at).is_some();
     let has_no_peer = |cluster| {
         let others = range.clone().filter(|port| *port != local.port());
         let mut others = others.map(|port| SocketAddr::new(local.ip(), port));

@@ -22,7 +22,7 @@ use crate::lock::Mutex;
 use crate::model::{LifeId, SealMode};
 use crate::runtime::host::clock;
 use crate::runtime::net::port_label::{is_of_cluster, is_of_other_cluster, is_private};
-use crate::runtime::net::socket_owner::{User, of_receiver};
+use crate::runtime::net::socket_owner::{User, lookup, of_receiver};
 use crate::time::Time;
 use crate::wire::packet;
 
@@ -157,7 +157,13 @@ fn loopback(local: SocketAddr) -> SocketAddr {
 
 /// The owner of the UDP socket at `address`.
 fn owner(address: SocketAddr) -> Option<User> {
-    of_receiver(Protocol::UDP, address, address)
+    owners()(address)
+}
+
+/// Returns [`owner`] for many calls.
+fn owners() -> impl Fn(SocketAddr) -> Option<User> {
+    let lookup = lookup();
+    move |address| lookup(Protocol::UDP, address, address)
 }
 
 /// The owner of a socket that this process opens now, on the interface of `near`.
@@ -172,10 +178,11 @@ pub(crate) fn refuses_this_process(address: SocketAddr) -> bool {
     is_private(address) && current_user(address).is_some_and(is_stranger)
 }
 
-/// The addresses at which a UDP socket may be. `open` has one, and so reveals whether the system
-/// tells.
-pub(crate) fn without_closed_ports(addresses: &[SocketAddr], open: SocketAddr) -> Vec<SocketAddr> {
-    let is_told = owner(open).is_some();
+/// The addresses at which a UDP socket may be. A socket of this process is bound to `own`, and so
+/// reveals whether the system tells.
+pub(crate) fn without_closed_ports(addresses: &[SocketAddr], own: SocketAddr) -> Vec<SocketAddr> {
+    let owner = owners();
+    let is_told = owner(loopback(own)).is_some();
     let is_closed = |at: SocketAddr| is_told && at.ip().is_loopback() && owner(at).is_none();
     addresses.iter().copied().filter(|at| !is_closed(*at)).collect()
 }
@@ -196,6 +203,7 @@ fn visited_user(settings: &Settings, own: User) -> Result<Option<User>> {
     let seeds =
         settings.seed_names().filter_map(|seed| loopback_addresses(seed, settings)).flatten();
     let cluster = packet::cluster_tag(&settings.cluster);
+    let owner = owners();
     let members = seeds.filter_map(|seed| Some((seed, owner(seed)?)));
     let members = members.filter(|(seed, _)| !is_of_other_cluster(*seed, cluster));
     let (private, open): (Vec<_>, Vec<_>) = members.partition(|(seed, _)| is_private(*seed));
