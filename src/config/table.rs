@@ -197,8 +197,8 @@ settings! {
         /// are flushed, and the members acknowledge the departure. Raise it for large values on
         /// slow links. Receivers of messages that make progress get up to 30 times as long. With 0,
         /// the node announces its departure once and does not wait, so its last writes may be lost
-        /// and members may see it as dead. If set, it also replaces the 25 s that leader jobs get
-        /// to stop.
+        /// and members may see it as dead. If set, it also replaces the stop timeout of leader
+        /// jobs.
         32 leave_timeout: Duration = "1s" (local "1s", wan "3s"), Time in "0ms..10m", Live;
 
         /// Number of members that must acknowledge this node's departure. In a small cluster, half

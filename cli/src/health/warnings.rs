@@ -67,7 +67,7 @@ const ABOUT_MEMBERS: &[[&str; 3]] = &[
      "Move blocking calls to a thread. If the application is deadlocked, restart it."],
     ["job_failed", "A leader job is failing", "Fix the cause that the error names."],
     ["job_ended", "A failure has ended a leader job",
-     "Restart these members, and set the job's retry option so that it recovers by itself."],
+     "Restart these members, and leave the job's retry option on so that it recovers by itself."],
     ["job_returned", "A leader job keeps returning immediately",
      "Make its work run until the term ends."],
     ["leader_overrun", "A leader's work outlived its term",

@@ -1,5 +1,5 @@
 //! Scheduled jobs. The leader of a schedule offers each due slot to the application, and keeps a
-//! record of the runs in a shared value. docs/reference/schedules.md has the rules.
+//! record of the runs in a shared value. docs/schedules.md has the rules.
 //!
 //! Only the engine writes the record, in [`Store::step_schedule`], and it does so before it
 //! releases the lease.
