@@ -15,10 +15,9 @@ const (
 	replicas     = 3
 	defaultLease = 3 * time.Second
 	// The default lease of Kubernetes controllers.
-	longLease     = 15 * time.Second
-	rolloutRounds = 9
-	killRounds    = 15
-	loneRounds    = 3
+	longLease  = 15 * time.Second
+	killRounds = 15
+	loneRounds = 3
 )
 
 // besideEtcd measures the automatic quorum and etcd at the same time, each in a lab that has no
@@ -63,7 +62,7 @@ func longestGap(history lab.History, start time.Duration) (longest time.Duration
 func rolloutGaps(l *lab.Lab) (gaps []float64) {
 	l.Start(l.Idle()[:replicas]...)
 	l.Leader()
-	for range rolloutRounds {
+	for range handoffRounds {
 		time.Sleep(time.Second)
 		start := lab.Now()
 		for _, old := range l.Running() {
@@ -106,9 +105,12 @@ func loneStarts(l *lab.Lab) (times []float64) {
 	return times
 }
 
+func measureRollout() []row {
+	return besideEtcd("longest leaderless gap in a rollout", replicas, longLease, rolloutGaps)
+}
+
 func measureElection() []row {
 	return slices.Concat(
-		besideEtcd("longest leaderless gap in a rollout", replicas, longLease, rolloutGaps),
 		besideEtcd("failover after SIGKILL", replicas, defaultLease, failovers),
 		besideEtcd("lone process, from synced to leading", 1, defaultLease, loneStarts))
 }

@@ -14,6 +14,8 @@ const (
 	// Like the default timeouts of raft.
 	lease        = time.Second
 	leaderRounds = 5
+	// A handoff takes about a millisecond, so one preemption changes a sample severalfold.
+	handoffRounds = 41
 )
 
 // inLabs measures ours and raft at the same time, which is fair because both mostly wait.
@@ -64,9 +66,9 @@ func afterResigning(l *lab.Lab) time.Duration {
 	return next.From - ended.Until
 }
 
-func handovers(mark string, once func(*lab.Lab) time.Duration) []row {
+func handovers(mark string, rounds int, once func(*lab.Lab) time.Duration) []row {
 	ours, theirs := inLabs(lease, func(l *lab.Lab) (times []float64) {
-		for range leaderRounds {
+		for range rounds {
 			times = append(times, ms(once(l)))
 		}
 		return times
@@ -110,12 +112,12 @@ func leaderTraffic() []row {
 func measureLeader() []row {
 	var kills, cuts, rolls, bytes []row
 	var all sync.WaitGroup
-	all.Go(func() { kills = handovers("SIGKILL", afterKill) })
-	all.Go(func() { cuts = handovers("a cut", afterCut) })
+	all.Go(func() { kills = handovers("SIGKILL", leaderRounds, afterKill) })
+	all.Go(func() { cuts = handovers("a cut", leaderRounds, afterCut) })
 	all.Go(func() { rolls = restarts() })
 	all.Go(func() { bytes = leaderTraffic() })
 	all.Wait()
-	// Without the other labs, because this one takes only milliseconds.
-	resignations := handovers("resigning", afterResigning)
-	return slices.Concat(kills, cuts, resignations, rolls, bytes)
+	return slices.Concat(kills, cuts, rolls, bytes)
 }
+
+func measureResignation() []row { return handovers("resigning", handoffRounds, afterResigning) }

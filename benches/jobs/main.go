@@ -1,13 +1,14 @@
 // Measures owners, leaders and shared values beside ckit, hashicorp/raft, etcd and dskit, and
 // prints a Markdown table. benches/README.md has the method.
 //
-//	jobs [--json FILE] [--etcd PROGRAM] [owners] [leader] [election] [shared]
+//	jobs [--json FILE] [--etcd PROGRAM] [owners] [leader] [resign] [election] [rollout] [shared]
 package main
 
 import (
 	"encoding/json"
 	"flag"
 	"fmt"
+	"maps"
 	"math"
 	"os"
 	"slices"
@@ -63,6 +64,8 @@ var parts = map[string]struct {
 	"owners":   {"ckit", measureOwners},
 	"leader":   {"raft", measureLeader},
 	"election": {"etcd", measureElection},
+	"resign":   {"raft", measureResignation},
+	"rollout":  {"etcd", measureRollout},
 	"shared":   {"dskit", measureShared},
 }
 
@@ -78,12 +81,12 @@ func main() {
 	flag.Parse()
 	names := flag.Args()
 	if len(names) == 0 {
-		names = []string{"owners", "leader", "election", "shared"}
+		names = []string{"owners", "leader", "resign", "election", "rollout", "shared"}
 	}
 	for _, name := range names {
 		if _, isKnown := parts[name]; !isKnown {
-			fmt.Fprintf(os.Stderr, "there are no rows %q: name owners, leader, election or shared\n",
-				name)
+			fmt.Fprintf(os.Stderr, "there are no rows %q: name one of %q\n",
+				name, slices.Sorted(maps.Keys(parts)))
 			os.Exit(2)
 		}
 	}
