@@ -26,6 +26,10 @@ const TARGET: &str = "runtime";
 /// More than the largest content: 256 elections, each with two sets of 32 IPv6 addresses.
 const SIZE_MAX: usize = 2 << 20;
 
+/// Delay between a change and its save. A handoff causes several changes on every voter, and a save
+/// at the first would compete with the remaining rounds for the CPU, and miss their result.
+const DELAY: Duration = Duration::from_millis(10);
+
 /// Pause after a save, so that an application that wins many terms does not keep the disk busy.
 const PAUSE: Duration = Duration::from_millis(100);
 
@@ -108,6 +112,7 @@ impl ElectionFile {
             let Some(save) = self.save() else {
                 // This task keeps the sender alive.
                 let _ = changes.changed().await;
+                tokio::time::sleep(DELAY).await;
                 continue;
             };
             let outcome = save.ended().await;
