@@ -59,6 +59,8 @@ struct Process {
     machine: Machine,
     until_bootstrap: u8,
     is_established: bool,
+    /// The running processes that are or were voters in its configuration.
+    known_voters: BTreeSet<LifeId>,
     watches: Vec<Watch>,
 }
 
@@ -128,6 +130,9 @@ impl Cluster {
                     _ => watch.until_live = LEASE_TICKS,
                 }
             }
+            let runs = |life: &LifeId| before.processes.iter().flatten().any(|it| it.life == *life);
+            process.known_voters.extend(process.machine.voters().iter());
+            process.known_voters.retain(runs);
             let seeds: Vec<_> = process.watches.iter().map(|watch| watch.presence).collect();
             process.is_established |=
                 !process.machine.voters().is_empty() && is_live_majority(&seeds);
@@ -142,6 +147,7 @@ impl Cluster {
         let is_covered = covers_seeds(
             &Vec::from_iter(0..self.sides.len()),
             &voters.iter().map(host_of).collect(),
+            &process.known_voters.iter().copied().map(host_of).collect(),
             &voters.iter().filter(|life| reached.contains(life)).map(host_of).collect(),
         );
         let watches = process.watches.iter();
@@ -210,6 +216,7 @@ impl Cluster {
             machine: Machine::new(life, 0),
             until_bootstrap: LEASE_TICKS,
             is_established: false,
+            known_voters: BTreeSet::new(),
             watches: vec![watch; self.sides.len()],
         });
     }

@@ -126,6 +126,27 @@ fn majority_of_the_seeds_that_restarts_cut_off_yields_to_the_voters() {
 }
 
 #[test]
+fn majority_of_the_voters_keeps_a_leader_while_most_seeds_are_silent() {
+    for (seed, (voters, seed_hosts)) in seeds(8).into_iter().zip([(3, 5), (5, 8)].repeat(4)) {
+        let mut hosts = Hosts::new(seed, seed_hosts, true);
+        (0..voters).for_each(|host| _ = hosts.start(host, 0));
+        (voters..seed_hosts).for_each(|host| _ = hosts.spawn(host, 0, Start::default()));
+        hosts.leader_after(20);
+        (voters / 2..voters).for_each(|host| hosts.world.cuts.put(hosts.process(host), 1));
+        let leader = hosts.leader_after(40);
+        assert_eq!(hosts.world.cuts.side(leader), 1, "seed {seed}");
+        // The other side has a majority of the seeds, and only its disks show the voters.
+        for host in (0..voters / 2).chain(voters..seed_hosts) {
+            hosts.world.kill(hosts.process(host));
+            hosts.start(host, 0);
+        }
+        assert_eq!(hosts.leader_after(600), leader, "seed {seed}");
+        hosts.world.heal();
+        assert_eq!(hosts.leader_after(60), leader, "seed {seed}");
+    }
+}
+
+#[test]
 fn either_of_two_hosts_that_restarts_cut_off_gives_no_second_leader() {
     for (seed, (leader, restarted)) in seeds(4).into_iter().zip([(0, 0), (0, 1), (1, 0), (1, 1)]) {
         let mut hosts = Hosts::new(seed, 2, true);

@@ -163,6 +163,11 @@ impl Peers {
         self.all.get(&life).is_some_and(Peer::is_present)
     }
 
+    /// `None` if the participant is forgotten.
+    pub(super) fn has_terminated(&self, life: LifeId) -> Option<bool> {
+        self.all.get(&life).map(Peer::is_terminated)
+    }
+
     pub(super) fn address(&self, life: LifeId) -> Option<SocketAddr> {
         Some(self.all.get(&life)?.identity.as_ref()?.address)
     }

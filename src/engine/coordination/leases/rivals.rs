@@ -18,7 +18,7 @@ use crate::engine::members::hosts::rule::{
     Presence, covers_seeds, excludes_rival, is_live_majority,
 };
 use crate::engine::members::hosts::{EVIDENCE_TTL, Host};
-use crate::model::{LifeId, MemberStatus, Voters};
+use crate::model::{Claim, LifeId, MemberStatus, Voters};
 use crate::store::leaders::Candidate;
 use crate::time::Time;
 use crate::wire::proto::cluster_gossip::{SavedVoters, VoterHost};
@@ -98,8 +98,19 @@ fn participants(peers: &Peers) -> impl Iterator<Item = SocketAddr> {
 }
 
 impl Voter {
-    /// Notes when the election becomes [established](Voter::is_established).
+    /// Notes which seed hosts have voters, and when the election becomes
+    /// [established](Voter::is_established).
     pub(super) fn review_seed_hosts(&mut self, cx: &Context) {
+        let (hosts, peers) = (&cx.members.hosts, &self.peers);
+        let voters = self.machine.voters().iter();
+        self.voters_by_seed.extend(voters.filter_map(|it| Some((peers.address(it)?.ip(), it))));
+        self.voters_by_seed.retain(|ip, life| {
+            let has_ended = peers.has_terminated(*life).unwrap_or(hosts.is_live(*ip))
+                || cx.members.claim(*life).is_some_and(Claim::has_exited);
+            !has_ended
+                && !hosts.retired.contains(ip)
+                && hosts.seeds.binary_search(&Host::Ip(*ip)).is_ok()
+        });
         if !self.is_established && !self.machine.voters().is_empty() {
             let seeds = verified_seeds(cx, self.peers.lease_max());
             // After a reunion, other members may speak of the voters of another side.
@@ -162,7 +173,8 @@ impl Voter {
         let all: BTreeSet<Host> = self.machine.voters().iter().map(host).collect();
         let reached: BTreeSet<Host> =
             self.machine.voters().iter().filter(responds).map(host).collect();
-        !(self.is_established && covers_seeds(seeds, &all, &reached))
+        let former = self.voters_by_seed.keys().map(|ip| Host::Ip(*ip)).collect();
+        !(self.is_established && covers_seeds(seeds, &all, &former, &reached))
     }
 
     /// Probes the seed hosts that this node depends on, and has not heard for a third of

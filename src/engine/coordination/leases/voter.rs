@@ -1,6 +1,8 @@
 //! Connects the state machine to the network: encodes its requests, and answers those of others.
 //! A node does this whether or not it campaigns. All times are those of the steady clock.
 
+use std::collections::BTreeMap;
+use std::net::IpAddr;
 use std::time::Duration;
 
 use super::fence::Fence;
@@ -31,6 +33,8 @@ pub(super) struct Voter {
     /// The election has had voters, and live members on a majority of the seed hosts. A member that
     /// starts there later finds the voters in its state directory.
     pub is_established: bool,
+    /// The seed hosts with a current or former voter that may still run, and that voter.
+    pub voters_by_seed: BTreeMap<IpAddr, LifeId>,
     fence: Fence,
     /// The options of this node's last request. A release must repeat them.
     pub requested: LeaderOptions,
@@ -62,6 +66,7 @@ impl Voter {
             selection: Selection::default(),
             saved: None,
             is_established: false,
+            voters_by_seed: BTreeMap::new(),
             fence: Fence::new(cx),
             requested: LeaderOptions::new(),
             resigned_at: None,

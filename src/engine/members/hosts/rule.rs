@@ -35,7 +35,20 @@ pub(crate) fn keeps_rival_out(hosts: &[Presence]) -> bool {
 
 /// Whether the voters span as many hosts as a majority of the seeds. `all` are the hosts of the
 /// voters, and `reached` are the hosts of those that respond.
-pub(crate) fn covers_seeds<H: Ord>(seeds: &[H], all: &BTreeSet<H>, reached: &BTreeSet<H>) -> bool {
+///
+/// `former` are hosts of removed voters that may still run. Suppose that A, B and C vote, and A to
+/// E are the seeds. A and B are cut off, and remove C. C still knows that it needs A or B, so it
+/// keeps C, D and E from electing a leader, exactly as if it had not been removed.
+pub(crate) fn covers_seeds<H: Ord + Clone>(
+    seeds: &[H],
+    all: &BTreeSet<H>,
+    former: &BTreeSet<H>,
+    reached: &BTreeSet<H>,
+) -> bool {
+    spans_majority(seeds, all, reached) || spans_majority(seeds, &(all | former), reached)
+}
+
+fn spans_majority<H: Ord>(seeds: &[H], all: &BTreeSet<H>, reached: &BTreeSet<H>) -> bool {
     // A leader that wins the tie needs no answers, so its voters may have restarted unnoticed.
     let hosts = if 2 * reached.len() > all.len() { all } else { reached };
     // The first of two seeds may start alone, so voters on the second host do not cover them.
