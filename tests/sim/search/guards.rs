@@ -147,6 +147,9 @@ pub(super) const MESSAGES: &[Guard] = &[
     cap(Excuse::SenderLeftUnheard),
 ];
 
+pub(super) const DEPARTURES: &[Guard] =
+    &[minimum(Counter::Cases(Check::Messages), 1.0), cap(Excuse::SenderLeftUnheard)];
+
 pub(super) const JOINING: &[Guard] =
     &[minimum(Counter::Cases(Check::Joining), 0.1), cap(Excuse::NoSyncedContact)];
 

@@ -1,8 +1,8 @@
 //! The configurations that the search runs, and each one's share of the CPU time.
 
 use super::guards::{
-    ALL_FAULTS, Guard, INHERITANCE, JOINING, LATENCY, LEADERS, MESSAGES, ROLLOUT, ROSTER,
-    SCHEDULES, TERMS, TURNS,
+    ALL_FAULTS, DEPARTURES, Guard, INHERITANCE, JOINING, LATENCY, LEADERS, MESSAGES, ROLLOUT,
+    ROSTER, SCHEDULES, TERMS, TURNS,
 };
 use crate::faults::adversary::Adversary;
 use crate::faults::{Fault, Workload};
@@ -50,7 +50,7 @@ pub const TABLE: &[Configuration] = &[
     row("rollouts", 2, 4.0, rollouts, &[ROLLOUT]),
     row("roster", 2, 0.2, roster, &[ROSTER]),
     row("messages", 8, 0.5, messages, &[MESSAGES]),
-    row("departures", 1, 0.05, departures, &[]),
+    row("departures", 1, 0.05, departures, &[DEPARTURES]),
     row("latency", 6, 0.5, latency, &[LATENCY]),
     row("members-5", 5, 0.2, members_5, &[]),
     row("small", 6, 0.8, small, &[]),

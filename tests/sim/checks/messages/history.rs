@@ -94,8 +94,10 @@ impl History {
         let is_disturbed = |node: usize| world.nodes[node].disturbed >= self.healthy_at;
         let leave_result = world.nodes[from].store.leave_result();
         // A leave times out sooner than the failure detector declares anybody dead.
+        let left_in_outage =
+            |to| leave_result == Some(false) && world.nodes[from].cut_off_at_leave.contains(&to);
         let was_cut_off =
-            leave_result == Some(false) || any(&|to| covers(self.separations.get(&(from, to))));
+            any(&|to| covers(self.separations.get(&(from, to))) || left_in_outage(to));
         let is_heard = || world.members().into_iter().any(|node| ledger.has_seen_exit(node, from));
         // A survivor that has listed the sender has also seen it die or leave.
         let is_unknown = || !world.members().into_iter().any(|n| ledger.has_seen_absence(n, from));
