@@ -13,7 +13,6 @@ import subprocess
 from pathlib import Path
 
 import macho
-import pgo
 from platforms import GLIBC, IS_MAC, MACOS, ROOT, WORK, Platform, output, run
 
 # Libraries that each system of the platform has. libgcc_s is not among them, because musl systems
@@ -44,12 +43,19 @@ def build(platform: Platform) -> None:
     elif not platform.is_macos:
         target += f".{GLIBC}"
     built = WORK / "target"
-    if pgo.applies_to(platform):
-        instrumented = pgo.FOLDER / "target"
-        compile_all("build", platform.target, instrumented, [*flags, "-Cprofile-generate"])
-        profile = pgo.record(instrumented / platform.target / "release" / platform.shared)
-        flags.append(f"-Cprofile-use={profile}")
-    compile_all(command, target, built, flags)
+    run(
+        *("cargo", command, "--target", target, "--release", "--locked"),
+        *("--package", "cluster-gossip-capi", "--package", "cluster-gossip-cli"),
+        *("--target-dir", built),
+        CARGO_ENCODED_RUSTFLAGS="\x1f".join(flags),
+        CARGO_INCREMENTAL="0",
+        CARGO_PROFILE_RELEASE_DEBUG="0",
+        # Packages are built once, so the time for one codegen unit and LTO does not matter here.
+        CARGO_PROFILE_RELEASE_CODEGEN_UNITS="1",
+        CARGO_PROFILE_RELEASE_LTO="thin",
+        CARGO_PROFILE_RELEASE_STRIP="symbols",
+        MACOSX_DEPLOYMENT_TARGET=f"{MACOS}.0",
+    )
     platform.folder.mkdir(parents=True, exist_ok=True)
     made = built / platform.target / "release"
     strip = platform.binutils + "strip"
@@ -72,22 +78,6 @@ def build(platform: Platform) -> None:
     run("bindings/c/hide-symbols.sh", static, BINUTILS=platform.binutils)
     if platform.is_macos and not IS_MAC:
         macho.link(platform, header_functions())
-
-
-def compile_all(command: str, target: str, built: Path, flags: list[str]) -> None:
-    run(
-        *("cargo", command, "--target", target, "--release", "--locked"),
-        *("--package", "cluster-gossip-capi", "--package", "cluster-gossip-cli"),
-        *("--target-dir", built),
-        CARGO_ENCODED_RUSTFLAGS="\x1f".join(flags),
-        CARGO_INCREMENTAL="0",
-        CARGO_PROFILE_RELEASE_DEBUG="0",
-        # Packages are built once, so the time for one codegen unit and LTO does not matter here.
-        CARGO_PROFILE_RELEASE_CODEGEN_UNITS="1",
-        CARGO_PROFILE_RELEASE_LTO="thin",
-        CARGO_PROFILE_RELEASE_STRIP="symbols",
-        MACOSX_DEPLOYMENT_TARGET=f"{MACOS}.0",
-    )
 
 
 def remove_bitcode(library: Path, archiver: str) -> None:
