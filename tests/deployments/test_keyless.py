@@ -40,6 +40,7 @@ OFFLINE = {"settings", "state", "keygen", "completions", "man"}
 ARGUMENTS = {
     "append": "log --file - --lines",
     "ban": "nobody --exact-id",
+    "drain": "nobody",
     "journal": "log --follow",
     "lead": "job -- cat",
     "leader": "job",
@@ -52,6 +53,7 @@ ARGUMENTS = {
     "set": "key text",
     "share": "key text",
     "unban": "nobody --exact-id",
+    "undrain": "nobody",
     "unshare": "flag",
 }
 

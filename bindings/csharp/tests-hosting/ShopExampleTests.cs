@@ -46,7 +46,7 @@ namespace ClusterGossip.Tests
                     await all[place].StopAsync();
                     all[place] = new(await Start());
                 }
-                Expect("10", "Degraded", 1);
+                Expect("200", "Degraded", 1);
                 admin.Share("config:Shop:Limit", 250);
                 Expect("250", "Healthy", 0);
             }

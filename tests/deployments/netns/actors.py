@@ -220,9 +220,9 @@ def seed_restarts_during_cut(program):
         *stays, stops = cluster.members
         lab.cut([3])
         cluster.splits(stays, [stops])
-        # As a supervisor does. The seed reaches no other, so it founds a cluster of its own.
+        # As a supervisor does. Only roster_founders=1 lets a lone seed found a second roster.
         cluster.kill(stops)
-        founder = cluster.start(3)
+        founder = cluster.start(3, roster_founders=1)
         cluster.list_each_other([founder])
         until("the founder serves", lambda: all(founder.visit()), 90)
         lab.heal()
@@ -240,7 +240,7 @@ def client_meets_second_roster(program):
         lab.cut([3, 4])
         cluster.splits(stays, [stops])
         cluster.kill(stops)
-        founder = cluster.start(3)
+        founder = cluster.start(3, roster_founders=1)
         until("the client is excluded", lambda: client.state()["reason"], 90)
         assert {each.id for each in stays} <= set(client.state()["members"])
         lab.heal()

@@ -70,6 +70,8 @@ func options(settings []string) clustergossip.Options {
 		switch name {
 		case "bind":
 			options.Bind = value
+		case "roster_founders":
+			options.RosterFounders, _ = strconv.Atoi(value)
 		case "seal":
 			options.Seal = value
 		case "seeds":
