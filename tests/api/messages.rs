@@ -6,7 +6,7 @@ use cluster_gossip::{
     Changes, ErrorKind, Event, ListenOptions, Message, Node, ReplyStatus, To, Value,
 };
 
-use crate::alone::alone_with;
+use crate::alone::{alone, alone_with};
 use crate::node::{LONG, open, until};
 
 /// Is set in a child process to the address of its seed.
@@ -246,15 +246,20 @@ fn process_that_publishes_and_exits_at_once_loses_nothing() {
 
 #[test]
 fn listener_gets_the_messages_that_follow_the_call() {
-    let (a, b) = pair();
-    for topic in (0..100).map(|n| format!("result/{n}")) {
-        let mut listener = b.listen(&topic, ListenOptions::new()).unwrap();
-        assert_eq!(a.send(To::All, &topic, "done").unwrap(), 1);
-        assert_eq!(next(&mut listener).value(), Some("done".into()));
+    alone(|| {
+        // The call skips a peer that is late, so the scheduler must not starve A without B.
+        let a = join("", "a", &[("worker_threads", "1")]);
+        let b = join(&address(&a), "b", &[]);
+        for topic in (0..100).map(|n| format!("result/{n}")) {
+            let mut listener = b.listen(&topic, ListenOptions::new()).unwrap();
+            assert_eq!(a.send(To::All, &topic, "done").unwrap(), 1);
+            assert_eq!(next(&mut listener).value(), Some("done".into()));
 
-        let _handler = b.on_message(&format!("{topic}/2"), ListenOptions::new(), drop).unwrap();
-        assert_eq!(a.send(To::Any, &format!("{topic}/2"), "done").unwrap(), 1);
-    }
+            let topic = format!("{topic}/2");
+            let _handler = b.on_message(&topic, ListenOptions::new(), drop).unwrap();
+            assert_eq!(a.send(To::Any, &topic, "done").unwrap(), 1);
+        }
+    });
 }
 
 #[test]

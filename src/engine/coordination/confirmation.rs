@@ -236,9 +236,10 @@ impl Confirmation {
 }
 
 /// Whether a [`ROUTING`] confirmation must skip a peer that it has awaited since `since`. A pause
-/// of this process does not count.
+/// of this process does not count, and a shorter stall extends the wait, because the peer may share
+/// the stalled host.
 pub(crate) fn is_late(cx: &Context, life: LifeId, since: Time) -> bool {
-    cx.now.since(since.max(cx.pace.health.woke())) >= LATE.max(cx.timeout(life, Wait::Path))
+    cx.now.since(since.max(cx.pace.health.woke())) >= LATE.max(cx.timeout(life, Wait::Hop))
 }
 
 /// Names members for a message, as in "a, b, c, d, e and 3 more".

@@ -380,6 +380,25 @@ fn wait_for_listeners_skips_a_paused_peer() {
 }
 
 #[test]
+fn stall_of_a_shared_host_does_not_get_a_peer_skipped() {
+    for stall in (200..400).step_by(20).map(|millis| millis * MS) {
+        let mut test = Test::new(0, 2, LARGE);
+        let store = test.world.nodes[0].store.clone();
+        test.world.pause(1, stall + 20 * MS);
+        assert_eq!(test.send(To::All, 8), Ok(1));
+        let sent = test.request_acknowledgements();
+        test.apps.listen(&mut test.world, 0);
+        let listening = store.request_listening();
+        test.world.call(0, |engine, now| engine.handle_dirty(now));
+        test.world.pause(0, stall);
+        test.world.run(stall + 15 * MS);
+        let ends = || (store.is_listening(listening), store.is_delivered(sent));
+        assert_eq!(ends(), (false, false), "after {stall:?}");
+        assert!(test.world.run_until(SECOND, MS, |_| ends() == (true, true)));
+    }
+}
+
+#[test]
 fn joining_node_waits_for_a_paused_peer_only_once() {
     for seed in seeds(24) {
         let members = [2, 3, 6][seed as usize % 3];
