@@ -346,6 +346,13 @@ impl Context {
         }
     }
 
+    /// Whether this node has heard no member for two probe intervals. A connected member exchanges
+    /// a probe in every interval, so this node is cut off, whatever its member list still shows.
+    pub(super) fn is_deaf(&self) -> bool {
+        let lately = self.now.back(self.settings.probe_interval * 2);
+        self.members.others().all(|(_, member)| member.peer.contact().heard < lately)
+    }
+
     /// Time after which no answer of a peer is expected any more.
     pub(super) fn timeout(&self, peer: LifeId, wait: Wait) -> Duration {
         self.pace.timeout(self.now, wait, self.members.rtt(peer), || self.members.usual_rtt(peer))

@@ -54,16 +54,13 @@ impl Isolation {
     /// Like [`Isolation::is_cut_off`], but from the first accusation to the end of the outage.
     ///
     /// If A loses its network, it declares B, C and D dead one by one, and a watcher must not act
-    /// on the first of these deaths either. A connected member exchanges a probe in every
-    /// interval, so two intervals without any packet show that the fault is its own.
+    /// on the first of these deaths either.
     pub(in crate::engine) fn is_partitioned(&self, cx: &Context) -> bool {
         let census = cx.members.census();
-        let lately = cx.now.back(cx.settings.probe_interval * 2);
-        let is_deaf = || cx.members.others().all(|(_, m)| m.peer.contact().heard < lately);
         let is_probed = cx.members.role().is_listed() && census.reached > 0;
         self.minority_since.is_some()
             || census.lost > census.reached + 1
-            || (is_probed && census.lost > 0 && is_deaf())
+            || (is_probed && census.lost > 0 && cx.is_deaf())
     }
 
     /// Maximum pause between two tries of a seed while this node is cut off. The others may have

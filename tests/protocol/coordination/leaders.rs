@@ -7,7 +7,7 @@ use cluster_gossip::model::JobOptions;
 use cluster_gossip::model::event::kind;
 use cluster_gossip::store::leaders::Seat;
 use cluster_gossip::{ErrorKind, LeaderOptions};
-use gossip_sim::run::{MS, SECOND, at_rest, must, seeds};
+use gossip_sim::run::{MS, SECOND, at_rest, cluster, must, seeds};
 use gossip_sim::world::{Latency, Network, World};
 
 use crate::helpers::{listen, taken};
@@ -190,6 +190,31 @@ fn without_a_quorum_the_incumbent_outlasts_an_isolated_follower_in_a_higher_term
         world.run(20 * SECOND);
         assert_eq!(the_leader(seed, &world), leader, "seed {seed}");
         assert!(world.nodes[leader].leads(world.now, NAME).unwrap().0 > rival_term, "seed {seed}");
+    }
+}
+
+#[test]
+fn without_a_quorum_an_isolated_follower_does_not_count_the_candidates_that_it_still_lists() {
+    for seed in seeds(20) {
+        let mut world = World::new(seed, Network::default());
+        cluster(&mut world, 5);
+        world.run(10 * SECOND);
+        (0..5).for_each(|node| world.stand(node, NAME, options(0)).unwrap());
+        world.run(2 * SECOND);
+        let leader = the_leader(seed, &world);
+        let follower = (leader + 1) % 5;
+        // After a first outage, the follower distrusts its own probes and accuses members slowly.
+        world.partition(&[follower]);
+        world.run(1800 * MS);
+        world.heal();
+        world.run(200 * MS);
+        world.partition(&[follower]);
+        let leads = |world: &World| world.nodes[follower].leads(world.now, NAME).is_some();
+        assert!(world.run_until(300 * SECOND, 10 * MS, leads), "seed {seed}");
+        world.run(300 * MS);
+        world.heal();
+        world.run(20 * SECOND);
+        assert_eq!(the_leader(seed, &world), leader, "seed {seed}");
     }
 }
 

@@ -55,9 +55,14 @@ pub(super) struct Claim {
 
 impl Claim {
     /// Remembers the highest term and the alive candidates, also between two candidacies.
-    pub(super) fn observe(&mut self, now: Time, field: &Field) {
+    ///
+    /// Suppose that A leads B and C, and C is cut off. C may declare A dead before it has probed B,
+    /// but B is not on C's side. So a node that hears no member counts no other candidate.
+    pub(super) fn observe(&mut self, cx: &Context, field: &Field) {
+        let (now, is_deaf) = (cx.clocks.steady, cx.is_deaf());
         let with_time = |life| (life, self.alive_since.get(&life).copied().unwrap_or(now));
-        self.alive_since = field.alive_others().map(Candidate::life).map(with_time).collect();
+        let alive = field.alive_others().filter(|_| !is_deaf);
+        self.alive_since = alive.map(Candidate::life).map(with_time).collect();
         let terms = field.others.iter().map(|other| other.term.max(other.rivalry.highest_term));
         self.highest = terms.fold(self.highest, u64::max);
         if leader_of(&field.others).is_some() {
@@ -77,7 +82,7 @@ impl Claim {
         let now = cx.clocks.steady;
         let leader = leader_of(&field.others);
         if let Some(tenure) = office.tenure {
-            self.side.note(now, field.alive());
+            self.side.note(now, 1 + self.alive_since.len());
             if tenure.until <= now {
                 office.lose(cx, "its process was paused for longer than the lease");
                 self.quiet_until = now + office.options.lease;
@@ -108,7 +113,7 @@ impl Claim {
             return turn;
         }
         self.side = Side([(now, self.initial_side(now))].into());
-        self.side.note(now, field.alive());
+        self.side.note(now, 1 + self.alive_since.len());
         self.claim(cx, office, numbers)
     }
 

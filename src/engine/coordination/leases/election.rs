@@ -132,7 +132,7 @@ impl Election {
         // News make a step due. Other steps follow a frame, and the cached view is still valid.
         if self.next <= cx.clocks.steady {
             self.voter.refresh(cx);
-            self.claim.observe(cx.clocks.steady, &self.voter.field);
+            self.claim.observe(cx, &self.voter.field);
             self.saved_version = None;
         }
         if self.options().is_some_and(|options| !options.is_auto_quorum()) {
