@@ -213,6 +213,17 @@ impl Run<'_> {
         }
     }
 
+    /// Starts a second member beside a lone one that has no roster, as its error message asks.
+    fn add_roster_founder(&mut self) {
+        let Some((hosts, _)) = &self.workloads.roster else { return };
+        if let [lone] = self.world.members()[..]
+            && hosts.0.get(&lone).is_some_and(|host| host.list.is_none())
+        {
+            self.join();
+            self.update_name();
+        }
+    }
+
     /// Notes that others will treat the running processes with this id as ended.
     pub(super) fn depose(&mut self, id: &str) {
         self.world.leases.exceptions.depose(&self.world.nodes, id);
@@ -259,6 +270,7 @@ impl Run<'_> {
         let deadline = self.world.now + AGREE_WITHIN;
         self.workloads.schedulers.iter_mut().for_each(|apps| apps.recover(self.world.now));
         loop {
+            self.add_roster_founder();
             self.advance(500 * MS);
             self.bury();
             checks::order(&mut self.world)?;
