@@ -41,6 +41,7 @@ namespace ClusterGossip.Extensions.Hosting
 
         /// <summary>Held while the node opens, and while the sources load.</summary>
         private readonly object starting = new object();
+        private readonly object stopping = new object();
         private readonly string name;
         private readonly IServiceProvider services;
         private readonly GossipHostOptions options;
@@ -58,7 +59,7 @@ namespace ClusterGossip.Extensions.Hosting
         private volatile bool isLeftClosed;
         private bool hasFollowers;
         private TimeSpan runCancellation;
-        private int isShuttingDown;
+        private bool isShuttingDown;
 
         /// <summary>The type that fakes INode, if the start has found one.</summary>
         private volatile string? replacement;
@@ -364,11 +365,21 @@ namespace ClusterGossip.Extensions.Hosting
                 ? "the host failed to start"
                 : null;
 
+        /// <summary>ApplicationStopping and StoppingAsync race to call this.</summary>
         private Task BeginShutdownAsync(Node opened)
         {
-            if (Interlocked.Exchange(ref isShuttingDown, 1) == 0)
+            lock (stopping)
             {
-                opened.CancelRunsAfter(runCancellation);
+                if (!isShuttingDown)
+                {
+                    isShuttingDown = true;
+                    // First, because the node ignores an error once its shutdown has begun.
+                    if (services.GetService<HostFailure>()?.Find(services) is Exception error)
+                    {
+                        opened.ReportExitError(Node.TextOf(error));
+                    }
+                    opened.CancelRunsAfter(runCancellation);
+                }
             }
             return opened.BeginShutdownAsync();
         }
@@ -498,15 +509,7 @@ namespace ClusterGossip.Extensions.Hosting
                 });
             }
             // Does not wait for StoppingAsync, which another service can delay.
-            lifetime?.ApplicationStopping.Register(() =>
-            {
-                // First, because the node ignores an error once its shutdown has begun.
-                if (services.GetService<HostFailure>()?.Find(services) is Exception error)
-                {
-                    opened.ReportExitError(Node.TextOf(error));
-                }
-                _ = BeginShutdownAsync(opened);
-            });
+            lifetime?.ApplicationStopping.Register(() => _ = BeginShutdownAsync(opened));
         }
 
         /// <summary>Shows that the host's join call has added the default node.</summary>

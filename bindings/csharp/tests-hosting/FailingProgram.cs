@@ -85,6 +85,8 @@ namespace ClusterGossip.Tests
 
             protected override async Task ExecuteAsync(CancellationToken stoppingToken)
             {
+                // Delays the node's callback, so that the host's own stop reaches the node first.
+                lifetime.ApplicationStopping.Register(() => Thread.Sleep(200));
                 await Task.WhenAny(Task.Delay(Timeout.Infinite, lifetime.ApplicationStarted));
                 (ending == "host-worker" ? (Action)Fail : Recover)();
                 lifetime.StopApplication();
