@@ -174,7 +174,7 @@ def linters(level: Level) -> list[Step]:
     fast = [
         # Rust programs also include files of other types.
         computing(check("rust", "tools/lint/rust.sh", "rust-lints", EVERYTHING), "debug"),
-        language("c", "clang-tidy", "*.c *.h *.cpp *.hpp *.inc *.clang-tidy"),
+        language("c", "clang-tidy hiredis", "*.c *.h *.cpp *.hpp *.inc *.clang-tidy"),
         language("csharp", "dotnet", "*.cs *.props *.targets *.editorconfig"),
         language("go", "staticcheck", "*.go *.h *go.mod *go.sum *.conf bindings/go/repo-go"),
         language("node", "node", "*.js *.mjs *.ts *.json *.editorconfig"),
