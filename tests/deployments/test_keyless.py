@@ -34,7 +34,7 @@ pytestmark = pytest.mark.slow
 
 SECRET = "django-insecure-x$HOME#(a)%AB_C%=$Q1*^@!0123456789"
 TARGET = "127.0.0.1:4711"
-HOSTS = "db1 db2 db3 h1 h2 h3 host1 host2 shop shop1 shop2 shop-gossip web1 web2"
+HOSTS = "db1 db2 db3 h1 h2 h3 host1 host2 shop shop1 shop2 shop3 shop-gossip web1 web2 web3"
 OFFLINE = {"settings", "state", "keygen", "completions", "man"}
 # A new subcommand is tested automatically, and fails until it has its required arguments here.
 ARGUMENTS = {

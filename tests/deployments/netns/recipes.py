@@ -122,7 +122,7 @@ def stateful_set() -> Lab:
         assert sorted(last.get("/members")[1]) == names
         assert has_shared_file(last)
         cluster.site.nobody_was_dead()
-        cluster.site.refuses_plain_packets(8)
+        cluster.site.refuses_plain_packets(9)
     return cluster.lab
 
 
@@ -259,7 +259,7 @@ def compose_kill() -> Lab:
 def start_unit(hosts: Site, host: int, name: str, key: str) -> Container:
     unit = Unit(name)
     service, user = Container(hosts, host, name, unit.program), unit.program.user
-    others = "".join(f"{hosts.lab.address(n)} shop{n}\n" for n in (1, 2) if f"shop{n}" != name)
+    others = "".join(f"{hosts.lab.address(n)} shop{n}\n" for n in (1, 2, 3) if f"shop{n}" != name)
     # Debian gives the name of a host a loopback address.
     service.write("/etc/hosts", f"127.0.0.1 localhost\n127.0.1.1 {name}\n{others}")
     credential = own(hosts.file(f"credentials-{name}/{unit.credential}", key), 0o400, user)
@@ -269,7 +269,7 @@ def start_unit(hosts: Site, host: int, name: str, key: str) -> Container:
 
 
 def systemd() -> Lab:
-    with site("systemd", 8) as hosts:
+    with site("systemd", 9) as hosts:
         key = cluster_gossip.new_key()
 
         def all_are_ready(what: str) -> None:
@@ -281,9 +281,9 @@ def systemd() -> Lab:
 
         services = [start_unit(hosts, 1, "shop1", key)]
         all_are_ready("the first host alone")
-        services += [start_unit(hosts, host, f"shop{host}", key) for host in (2, 3, 4, 5)]
-        all_are_ready("five hosts")
-        kept, *moving = services[2:]
+        services += [start_unit(hosts, host, f"shop{host}", key) for host in range(2, 7)]
+        all_are_ready("six hosts")
+        kept, *moving = services[3:]
         until("the state files are written", lambda: all(remembers(one, kept) for one in moving))
         with hosts.lab.step("all stop, the seeds are gone, and one host keeps its address"):
             hosts.stop(*services)
@@ -291,7 +291,7 @@ def systemd() -> Lab:
             for service in services:
                 if service is not kept:
                     hosts.lab.unplug(service.host)
-            for host, service in zip((6, 7, kept.host), (*moving, kept)):
+            for host, service in zip((7, 8, kept.host), (*moving, kept)):
                 start_unit(hosts, host, service.name, key)
             all_are_ready("without seeds")
         hosts.refuses_plain_packets(8)
