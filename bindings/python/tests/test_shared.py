@@ -119,3 +119,12 @@ def test_shared_value_has_the_type_of_its_default(node: Node) -> None:
     assert node.shared_value("missing", 3) == 3
     with pytest.raises(cg.InvalidKeyError):
         node.shared_value("", 3)
+
+
+def test_metrics_count_the_permanent_shared_values(node: Node) -> None:
+    for key in "abcd":
+        node.share(key, 1)
+    node.share("a", 2)
+    node.share("b", 2, ttl=600)
+    node.unshare("c")
+    assert node.metrics()["shared_values_permanent"] == 2

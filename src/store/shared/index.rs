@@ -46,6 +46,10 @@ pub(super) fn is_expiry(version: &Entry) -> bool {
     version.head().deleted && version.type_url() == EXPIRED
 }
 
+fn is_permanent(version: &Entry) -> bool {
+    !version.head().deleted && version.head().expires == Time::NEVER
+}
+
 /// Whether a version of the rank `other` replaces `winner`. A placeholder also yields to the
 /// version that it stands for.
 pub(super) fn yields_to(winner: Option<&Entry>, other: Rank) -> bool {
@@ -90,6 +94,8 @@ pub(in crate::store) struct Index {
     bytes: usize,
     tombstone_bytes: usize,
     placeholders: usize,
+    /// Number of values without a TTL.
+    pub(super) permanent: usize,
     /// The highest stamp that any version has had.
     pub(super) stamp_max: u64,
     /// A tombstone was dropped before it expired.
@@ -162,6 +168,7 @@ impl Index {
         }
         self.stamp_max = self.stamp_max.max(version.seq());
         self.bytes += size(&version);
+        self.permanent += usize::from(is_permanent(&version));
         self.tallies.replace(None, Some(&version));
         counters::invalidate(key.as_bytes());
         old
@@ -185,6 +192,7 @@ impl Index {
         self.loaded_ttls.remove(&*key);
         self.ends.remove(&(old.head().expires, key));
         self.bytes -= size(old);
+        self.permanent -= usize::from(is_permanent(old));
     }
 
     /// The tombstone with the lowest stamp.

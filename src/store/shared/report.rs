@@ -29,14 +29,12 @@ impl Store {
         let is_failing = self.save_failure().is_some();
         let index = self.shared.index.read();
         let (count, bytes) = index.value_size();
-        let heads = index.find("", true).map(|version| version.head());
-        let permanent = heads.filter(|head| !head.deleted && head.expires == Time::NEVER).count();
         vec![
             Reading::gauge("shared_values", "Shared values that this node holds", count as u64),
             Reading::gauge(
                 "shared_values_permanent",
                 "Shared values without a TTL that this node holds",
-                permanent as u64,
+                index.permanent as u64,
             ),
             Reading::gauge(
                 "shared_bytes",
