@@ -34,6 +34,20 @@ def test_cached_read_calls_nothing_and_follows_each_write(
     assert len(calls) < 50
 
 
+def test_each_type_of_a_key_is_cached(node: Node, monkeypatch: pytest.MonkeyPatch) -> None:
+    conversions: list[object] = []
+    convert = _shared_values.convert_like
+    monkeypatch.setattr(
+        _shared_values, "convert_like", lambda *given: conversions.append(given) or convert(*given)
+    )
+    for status in (HTTPStatus.GONE, HTTPStatus.CREATED):
+        node.share("status", status.value)
+        for _ in range(100):
+            assert node.shared_value("status", HTTPStatus.OK) is status
+            assert type(node.shared_value("status", 0)) is int
+    assert len(conversions) < 100
+
+
 def test_cached_read_follows_a_peer_and_a_lost_sync(open_node: Open) -> None:
     server = open_node()
     observer = open_node(observer=True, seeds=[server.address])
@@ -104,7 +118,7 @@ def test_cache_is_bounded(node: Node, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(_shared_values, "_CACHE_SIZE", 10 * _shared_values._RESULT_SIZE)
     for user in range(100):
         node.shared_value(f"flags/{user}", False)
-    assert len(node._shared_values._cache) <= 10
+    assert len(node._shared_values._cache[bool]) <= 10
 
 
 def test_values_around_the_buffer_size_are_read_whole(node: Node) -> None:

@@ -8,6 +8,7 @@ from __future__ import annotations
 import ctypes
 import marshal
 from contextlib import suppress
+from enum import Enum
 from typing import Any
 
 from . import _calls, _constants, errors
@@ -24,9 +25,13 @@ _CACHE_SIZE = 8 << 20
 _RESULT_SIZE = 256
 
 #: For a default of these types, the result depends only on the type. Others, such as protobuf
-#: messages, are converted at each read.
+#: messages, are converted at each read, except enums.
 _CACHED_TYPES = frozenset((type(None), bool, int, float, str, bytes, dict, list))
 _IMMUTABLE_TYPES = _CACHED_TYPES - {dict, list}
+
+#: The counter's index, the version, and the result. A dict or list is kept in the last field, in
+#: the form of ``marshal``, which is the fastest way to a copy.
+type _Result = tuple[int, int, Any, bytes | None]
 
 
 class SharedValues:
@@ -39,30 +44,33 @@ class SharedValues:
         counters = ctypes.c_uint64 * _constants.SHARED_COUNTERS
         address = library.gossip_shared_counters()
         self._counters = memoryview(counters.from_address(address)).cast("B").cast("Q")
-        #: By key: the counter's index, the version, the default's type, and the result. A dict or
-        #: list is kept in the form of ``marshal``, which is the fastest way to a copy.
-        self._cache: dict[str | bytes, tuple[int, int, type | None, Any, bytes | None]] = {}
+        #: By the default's type and then by key, because callers can read a key as several types.
+        self._cache: dict[type, dict[str | bytes, _Result]] = {}
         self._cached_size = 0
 
     def read(self, key: str | bytes, default: object) -> object:
         try:
-            index, version, wanted, value, encoded = self._cache[key]
+            index, version, value, encoded = self._cache[type(default)][key]
         except KeyError, TypeError:
-            wanted = None
-        if wanted is not type(default) or (
-            self._counters[index] != version
-            and _calls.gossip_shared_version(self._node, key) != version
-        ):
-            return self._refresh(key, default)
-        if encoded is not None:
-            return marshal.loads(encoded)
-        return default if value is UNUSABLE else value
+            pass
+        else:
+            if (
+                self._counters[index] == version
+                or _calls.gossip_shared_version(self._node, key) == version
+            ):
+                if encoded is not None:
+                    return marshal.loads(encoded)
+                return default if value is UNUSABLE else value
+        return self._refresh(key, default)
 
     def _refresh(self, key: str | bytes, default: object) -> object:
         wanted = type(default)
-        version = _calls.gossip_shared_version(self._node, key) if wanted in _CACHED_TYPES else 0
+        is_cached = wanted in _CACHED_TYPES or isinstance(default, Enum)
+        version = _calls.gossip_shared_version(self._node, key) if is_cached else 0
         value, size = self._convert(key, default)
-        is_mutable = value is not UNUSABLE and type(value) not in _IMMUTABLE_TYPES
+        is_mutable = not (
+            value is UNUSABLE or type(value) in _IMMUTABLE_TYPES or isinstance(value, Enum)
+        )
         if version and size is not None and (not is_mutable or type(value) in _CACHED_TYPES):
             self._cached_size += _RESULT_SIZE + size
             if self._cached_size > _CACHE_SIZE:
@@ -71,7 +79,7 @@ class SharedValues:
             with suppress(ValueError):
                 kept, encoded = (None, marshal.dumps(value)) if is_mutable else (value, None)
                 index = version % _constants.SHARED_COUNTERS
-                self._cache[key] = (index, version, wanted, kept, encoded)
+                self._cache.setdefault(wanted, {})[key] = (index, version, kept, encoded)
         return default if value is UNUSABLE else value
 
     def _convert(self, key: str | bytes, default: object) -> tuple[Any, int | None]:
