@@ -125,10 +125,21 @@ def membership() -> list[Row]:
             Row(f"owns among {size}", scene, Call("owns", "user-17"), redis("GET small")),
         ]
     three, fifty = Call("pick", "three"), Call("pick", "all")
+    lookup = redis("GET small")
     return [
         *rows,
         Row("pick among 3", "members", three, redis("HRANDFIELD load")),
         Row("pick among 50", "members", fifty, three, CONSTANT),
+        Row("pick by key among 3", "members", Call("pick-key", "three", "user-17"), lookup),
+        Row("pick by key among 50", "members", Call("pick-key", "all", "user-17"), lookup),
+    ]
+
+
+def metrics() -> list[Row]:
+    scenes = {"": "small", " with 100,000 entries": "entries", " with 100,000 shared": "shared"}
+    return [
+        Row(f"metrics{size}", scene, Call("metrics"), redis("INFO"), None)
+        for size, scene in scenes.items()
     ]
 
 
@@ -153,4 +164,4 @@ def processes() -> list[Row]:
 #: The limit for a call that must not depend on the size of its input. It allows for noise.
 CONSTANT = 1.5
 APPEND = "XADD own-log MAXLEN ~ 10 * value"
-ROWS = [*one_key(), *structured(), *lists(), *membership(), *processes()]
+ROWS = [*one_key(), *structured(), *lists(), *membership(), *metrics(), *processes()]

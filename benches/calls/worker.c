@@ -136,6 +136,18 @@ static void pick(void) {
     gossip_bytes_free(url);
 }
 
+static void pick_key(void) {
+    gossip_bytes *url = NULL;
+    must(gossip_service_pick_with(node, KEY, VALUE, NULL, 0, NULL, 0, &url));
+    gossip_bytes_free(url);
+}
+
+static void metrics(void) {
+    gossip_bytes *text = NULL;
+    must(gossip_metrics(node, GOSSIP_FORMAT_PROMETHEUS, &text));
+    gossip_bytes_free(text);
+}
+
 static const struct operation {
     const char *name;
     void (*call)(void);
@@ -151,6 +163,7 @@ static const struct operation {
     {"request", request},       {"merged", merged},
     {"members", members},       {"owns", owns},
     {"leader", leader},         {"pick", pick},
+    {"pick-key", pick_key},     {"metrics", metrics},
 };
 
 static void add_word(const char *word) {

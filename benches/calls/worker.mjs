@@ -16,7 +16,7 @@ function prepare(operation, key, text) {
   const value = Buffer.from(text);
   const document = text.startsWith("{") ? JSON.parse(text) : {};
   const command = text ? [...key.split(" "), value] : key.split(" ");
-  const service = operation === "pick" ? node.service(key) : undefined;
+  const service = operation.startsWith("pick") ? node.service(key) : undefined;
   return {
     redis: () => redis.sendCommand(command),
     encode: () => Buffer.from(JSON.stringify(document)),
@@ -41,6 +41,8 @@ function prepare(operation, key, text) {
     owns: () => node.owns(key),
     leader: () => node.leader(key),
     pick: () => service.pick(),
+    "pick-key": () => service.pick({ key: text }),
+    metrics: () => node.metricsText(),
   }[operation];
 }
 

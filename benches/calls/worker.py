@@ -53,6 +53,8 @@ def prepare(node: Node, server: redis.Redis, line: list[str]) -> Callable[[], ob
         "owns": lambda: node.owns(key),
         "leader": lambda: node.leader(key),
         "pick": service.pick,
+        "pick-key": lambda: service.pick(key=text),
+        "metrics": node.metrics_text,
     }
     return calls[operation]
 

@@ -81,6 +81,8 @@ namespace ClusterGossip.Bench
                 "owns" => () => node.Owns(key),
                 "leader" => () => node.Leader(key),
                 "pick" => Picking(node.Service(key)),
+                "pick-key" => Picking(node.Service(key), Encoding.UTF8.GetString(value)),
+                "metrics" => () => node.MetricsText(),
                 _ => throw new ArgumentException("unknown operation " + operation),
             };
         }
@@ -91,6 +93,8 @@ namespace ClusterGossip.Bench
         private static Action Counting<T>(IReadOnlyCollection<T> view) => () => _ = view.Count;
 
         private static Action Picking(GossipService service) => () => service.Pick();
+
+        private static Action Picking(GossipService service, string key) => () => service.Pick(key);
 
         private static void ReadEvents(Node node, string prefix)
         {

@@ -110,6 +110,8 @@ func prepare(node *cg.Node, operation, key string, value cg.Bytes) func() {
 		"owns":          func() { must(node.Owns(key)) },
 		"leader":        func() { found(node.Leader(key)) },
 		"pick":          func() { must(node.Service(key).Pick()) },
+		"pick-key":      func() { must(node.Service(key).Pick(cg.ByKey(string(value)))) },
+		"metrics":       func() { must(node.MetricsText()) },
 	}[operation]
 }
 
