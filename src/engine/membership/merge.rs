@@ -398,6 +398,10 @@ pub(super) fn replace_claim(cx: &mut Context, sender: LifeId, mut claim: Claim) 
     } else if claim.status == MemberStatus::Alive {
         // The record's age is the member's uptime, not the time since its return.
         claim.since = cx.now;
+    } else if claim.is_cut_off() {
+        // Suppose that A acknowledges a write of B, and then learns that C declared B dead earlier.
+        // B relies on A to keep the write for a whole grace period after their last contact.
+        claim.since = claim.since.max(member.peer.contact().heard);
     }
     // A newcomer may raise its generation after some members have admitted it. Its entries stay,
     // under the new generation.

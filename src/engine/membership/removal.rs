@@ -280,6 +280,23 @@ mod tests {
     }
 
     #[test]
+    fn grace_period_of_a_reported_death_begins_after_the_last_contact() {
+        let (grace, life) = (Duration::from_secs(1), LifeId(2));
+        let mut engine = engine(Settings { departed_grace: grace, ..Settings::default() });
+        engine.merge_for_test(START, life, record(life, 1, MemberStatus::Alive));
+        let heard = START + grace * 10;
+        engine.cx.members.get_mut(life).expect("it is a member").peer.contact_mut().heard = heard;
+        let death = record(life, 1, MemberStatus::Dead);
+        let death = Record { age_ms: 1500, cause: Cause::Silent, ..death };
+        engine.merge_for_test(heard, LifeId(3), death);
+        for (now, is_kept) in [(heard + grace / 2, true), (heard + grace, false)] {
+            engine.cx.now = now;
+            prune(&mut engine.cx);
+            assert_eq!(engine.cx.members.contains(life), is_kept);
+        }
+    }
+
+    #[test]
     fn evict_prefers_former_and_reported_lives() {
         let mut engine = engine(Settings::default());
         let cx = &mut engine.cx;
