@@ -127,7 +127,7 @@ pub(super) fn apply(
     cx.memory.note(before, log.memory());
     cx.members.refresh_expiry(owner);
     pieces::add(cx, owner);
-    requests.on_entries(cx, sender, owner);
+    requests.on_entries(cx, sender, &segment.head);
     report(cx, owner, applied);
     arrived
 }

@@ -139,7 +139,7 @@ impl Sync {
             .members
             .get_mut(owner)
             .and_then(|m| m.log.get_or_alloc().add_part(now, began, part, is_own).transpose());
-        self.requests.on_entries(cx, sender, owner);
+        self.requests.on_entries(cx, sender, &part.segment.head);
         let body = match whole {
             Some(Ok(body)) => body,
             Some(Err(_)) => return apply::warn_out_of_memory(cx, owner, part.total),

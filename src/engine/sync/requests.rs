@@ -11,6 +11,7 @@ use crate::engine::pace::timeouts::Wait;
 use crate::model::LifeId;
 use crate::time::Time;
 use crate::wire::frame::{DigestRow, Purpose};
+use crate::wire::segment::SegmentHead;
 
 /// Time that a peer has for each message of a transfer that it has begun. A message has the bytes
 /// of a second, and TCP may need two more for lost packets. Each sign of progress extends it,
@@ -45,9 +46,14 @@ struct Request {
 }
 
 impl Request {
+    /// Whether the peer has announced a transfer that is not complete.
+    fn is_arriving(&self, cx: &Context, owner: LifeId) -> bool {
+        self.announced > 0 && !has_arrived(cx, owner, self.announced)
+    }
+
     /// Time that the peer has to send the next entries.
     fn timeout(&self, cx: &Context, owner: LifeId) -> Duration {
-        let has_more = self.announced > 0 && !has_arrived(cx, owner, self.announced);
+        let has_more = self.is_arriving(cx, owner);
         if has_more { transfer_timeout(cx) } else { cx.timeout(self.peer, Wait::Request) }
     }
 }
@@ -145,9 +151,7 @@ impl Requests {
         }
         let Some(watermark) = cx.members.get(owner).map(|m| m.log.held().watermark) else { return };
         let request = self.open.get(&owner).copied().filter(|r| is_open(cx, r));
-        let is_arriving =
-            request.is_some_and(|r| r.announced > 0 && !has_arrived(cx, owner, r.announced));
-        if is_arriving {
+        if request.is_some_and(|r| r.is_arriving(cx, owner)) {
             // Only arriving entries extend the time. Otherwise a peer that only announces entries
             // would keep the request open without end.
             if let Some(request) = self.open.get_mut(&owner).filter(|r| r.peer == sender) {
@@ -161,9 +165,15 @@ impl Requests {
     }
 
     /// Extends a request after entries have arrived: more will follow.
-    pub(super) fn on_entries(&mut self, cx: &Context, sender: LifeId, owner: LifeId) {
-        let progress = self.progress(cx, owner);
+    ///
+    /// Entries beyond an unfinished transfer do not count. Suppose that B's transfer of A's entries
+    /// is lost, and B keeps relaying A's new writes. They must not stop C from sending the rest.
+    pub(super) fn on_entries(&mut self, cx: &Context, sender: LifeId, head: &SegmentHead) {
+        let (owner, progress) = (head.owner, self.progress(cx, head.owner));
         let Some(request) = self.open.get_mut(&owner).filter(|r| r.peer == sender) else { return };
+        if request.is_arriving(cx, owner) && head.from >= request.announced {
+            return;
+        }
         request.progress = progress;
         request.until = cx.now + request.timeout(cx, owner);
     }
@@ -189,9 +199,8 @@ impl Requests {
 
     /// The owners whose entries are arriving on a stream.
     pub(super) fn arriving(&self, cx: &Context) -> impl Iterator<Item = LifeId> {
-        let is_under_way = |&(owner, r): &(&LifeId, &Request)| {
-            r.announced > 0 && is_open(cx, r) && !has_arrived(cx, *owner, r.announced)
-        };
+        let is_under_way =
+            |&(owner, r): &(&LifeId, &Request)| is_open(cx, r) && r.is_arriving(cx, *owner);
         self.open.iter().filter(is_under_way).map(|(owner, _)| *owner)
     }
 
@@ -274,6 +283,26 @@ mod tests {
             let mut rows = cx.members.digest_rows(&[owner]);
             requests.mark(cx, other, &mut rows);
             assert_eq!(rows[0].asked, is_open, "{announced}, {arrived}");
+        }
+    }
+
+    #[test]
+    fn relayed_writes_do_not_extend_a_lost_transfer() {
+        let [owner, peer, other] = [2, 3, 4].map(LifeId);
+        for (after, is_open) in [(10, true), (1000, false)] {
+            let mut engine = engine(Settings::default());
+            for life in [owner, peer, other] {
+                engine.merge_for_test(START, LifeId(9), record(life, 1, MemberStatus::Alive));
+            }
+            let (cx, mut requests) = (&mut engine.cx, Requests::default());
+            requests.on_transfer_begin(cx, peer, owner, 1000);
+            cx.now = START + TRANSFER_TIMEOUT / 2;
+            let body = SegmentBuilder::new(owner, 0, after, false).finish(after + 1);
+            apply(cx, &mut requests, peer, &Segment::decode(&body).expect("a segment"), 0);
+            cx.now = START + TRANSFER_TIMEOUT;
+            let mut rows = cx.members.digest_rows(&[owner]);
+            requests.mark(cx, other, &mut rows);
+            assert_eq!(rows[0].asked, is_open, "{after}");
         }
     }
 
