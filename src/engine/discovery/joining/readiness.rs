@@ -48,6 +48,11 @@ fn is_source(cx: &Context, member: &Member) -> bool {
 }
 
 fn become_synced(cx: &mut Context, source: LifeId) {
+    // Members report a pending handoff only while they list a newcomer, so equality proves nothing
+    // to a node that has announced its departure.
+    if !cx.members.local().is_present() {
+        return;
+    }
     if cx.store.members.is_banned(source) {
         cx.log(Level::Warn, || {
             "every synced member is banned, so this node starts without the shared values that \
@@ -211,6 +216,25 @@ impl Readiness {
                 "the members are still republishing the shared values of a departed member".into()
             }
             Some(m) => format!("it is still receiving the state of member {}", m.claim.label()),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::config::settings::Settings;
+    use crate::engine::testing::engine;
+    use crate::model::MemberStatus;
+
+    #[test]
+    fn node_that_has_announced_its_departure_does_not_become_synced() {
+        for (status, is_synced) in [(MemberStatus::Alive, true), (MemberStatus::Left, false)] {
+            let seeds = vec!["127.0.0.1:2".into()];
+            let cx = &mut engine(Settings { seeds, ..Settings::default() }).cx;
+            cx.members.edit_claim(cx.me(), |claim| claim.status = status);
+            become_synced(cx, LifeId(2));
+            assert_eq!(cx.store.is_synced(), is_synced, "{status:?}");
         }
     }
 }
