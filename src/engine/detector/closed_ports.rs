@@ -50,6 +50,14 @@ impl ClosedPorts {
         }
     }
 
+    /// Handles a connection that got no answer. The accepted one may have passed just before a
+    /// firewall came, and may only have been slower than the firewall's first report.
+    pub(super) fn on_silent(&mut self, address: SocketAddr) {
+        if let Some(stage) = self.0.get_mut(address) {
+            *stage = Stage::Closed;
+        }
+    }
+
     pub(super) fn has(&self, now: Time, address: SocketAddr) -> bool {
         self.0.has(now, address)
     }
@@ -61,5 +69,23 @@ impl ClosedPorts {
 
     pub(super) fn remove(&mut self, address: SocketAddr) {
         self.0.remove(address);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn silent_connection_withdraws_an_accepted_one() {
+        let (mut ports, now) = (ClosedPorts::new(), Time::default());
+        let address = SocketAddr::from(([10, 0, 0, 1], 4000));
+        ports.on_report(now, address);
+        ports.on_accepted(address);
+        ports.on_report(now, address);
+        assert!(ports.has_only_tcp(now, address));
+        ports.on_silent(address);
+        ports.on_report(now, address);
+        assert!(!ports.has_only_tcp(now, address));
     }
 }

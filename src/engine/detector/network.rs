@@ -20,8 +20,10 @@ impl Detector {
                 _ => self.end_control(cx, false),
             }
         }
-        if matches!(reached, Reached::Accepted | Reached::Proxy) {
-            self.closed_ports.on_accepted(to);
+        match reached {
+            Reached::Accepted | Reached::Proxy => self.closed_ports.on_accepted(to),
+            Reached::Silent => self.closed_ports.on_silent(to),
+            Reached::Refused | Reached::Other => {}
         }
         self.judge(cx, to, reached);
         let lacking = cx.outbox.paths.without_streams().find(|life| is_at(cx, *life, to));
