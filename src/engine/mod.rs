@@ -450,6 +450,7 @@ impl Engine {
                 Effect::PathChanged(peer) => self.sync.on_path_changed(cx, peer),
                 Effect::CongestionEnded => {
                     self.sync.on_congestion_ended(cx);
+                    self.rumors.on_congestion_ended(cx);
                     cx.pace.controller.clock.reset();
                 }
             }

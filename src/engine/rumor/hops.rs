@@ -349,6 +349,13 @@ impl Hops {
         Some(acked)
     }
 
+    /// Limits all deadlines to the current timeouts.
+    pub(super) fn shorten_deadlines(&mut self, cx: &Context) {
+        for ((due, _), hop) in std::mem::take(&mut self.queue) {
+            self.wait(due.min(cx.now + hop.timeout(cx)), hop);
+        }
+    }
+
     /// When the next hop is due.
     pub(super) fn next_timeout(&self) -> Time {
         self.queue.first_key_value().map_or(Time::NEVER, |((due, _), _)| *due)
@@ -554,6 +561,20 @@ mod tests {
         for (kind, expected) in [(Entries, 7.0), (Claims, 8.0), (Batches, 3.0), (Groups, 2.0)] {
             assert_eq!(tries(kind, 12, |_| ()), expected, "{kind:?}");
         }
+    }
+
+    #[test]
+    fn deadlines_follow_a_timeout_that_has_shrunk() {
+        let (mut engine, mut hops) = with_peers(1);
+        let (cx, ms) = (&mut engine.cx, std::time::Duration::from_millis);
+        cx.pace.health.note_lateness(START, ms(200));
+        start(cx, &mut hops, Kind::Batches);
+        let due = hops.next_timeout();
+        cx.now = START + ms(400);
+        cx.pace.health.note_lateness(cx.now, ms(0));
+        hops.shorten_deadlines(cx);
+        assert!((cx.now..due).contains(&hops.next_timeout()));
+        assert_eq!(hops.check_invariants(), Ok(()));
     }
 
     #[test]

@@ -232,6 +232,12 @@ impl Rumors {
         }
     }
 
+    /// Retransmits soon what was lost in the congestion. Otherwise a rumor that was lost in a 10 s
+    /// queue would wait for another 10 s on a healthy network.
+    pub(super) fn on_congestion_ended(&mut self, cx: &Context) {
+        self.hops.shorten_deadlines(cx);
+    }
+
     /// Forgets old state.
     pub(super) fn prune(&mut self, now: Time) {
         self.claims.prune(now);
