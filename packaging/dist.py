@@ -18,6 +18,7 @@ import libraries
 import notices
 import npm
 import nuget
+import pgo
 import python_packages
 from platforms import DIST, PLATFORMS, Platform, choose_platforms, this_platform
 
@@ -65,6 +66,7 @@ def main(arguments: list[str]) -> int:
     compiled = to_compile(parts)
     if "--needs" in arguments:
         needs = [platform.target for platform in compiled] + (["zig"] if compiled else [])
+        needs += ["llvm-tools"] if any(map(pgo.applies_to, compiled)) else []
         print(*needs, *(part for part in parts if part in ("dotnet", "node")))
         return 0
     notices.write_all()

@@ -13,6 +13,7 @@ import subprocess
 from pathlib import Path
 
 import macho
+import pgo
 from platforms import GLIBC, IS_MAC, MACOS, ROOT, WORK, Platform, output, run
 
 # Libraries that each system of the platform has. libgcc_s is not among them, because musl systems
@@ -43,21 +44,16 @@ def build(platform: Platform) -> None:
     elif not platform.is_macos:
         target += f".{GLIBC}"
     built = WORK / "target"
-    run(
-        *("cargo", command, "--target", target, "--release", "--locked"),
-        *("--package", "cluster-gossip-capi", "--package", "cluster-gossip-cli"),
-        *("--target-dir", built),
-        CARGO_ENCODED_RUSTFLAGS="\x1f".join(flags),
-        CARGO_INCREMENTAL="0",
-        CARGO_PROFILE_RELEASE_DEBUG="0",
-        # Packages are built once, so the time for one codegen unit and LTO does not matter here.
-        CARGO_PROFILE_RELEASE_CODEGEN_UNITS="1",
-        CARGO_PROFILE_RELEASE_LTO="thin",
-        CARGO_PROFILE_RELEASE_STRIP="symbols",
-        MACOSX_DEPLOYMENT_TARGET=f"{MACOS}.0",
-    )
+    if pgo.applies_to(platform):
+        instrumented = pgo.FOLDER / "target"
+        compile_all([command, "--lib"], target, instrumented, [*flags, "-Cprofile-generate"])
+        profile = pgo.record(instrumented / platform.target / "release" / platform.shared)
+        flags.append(f"-Cprofile-use={profile}")
+    compile_all([command], target, built, flags)
     platform.folder.mkdir(parents=True, exist_ok=True)
     made = built / platform.target / "release"
+    if pgo.applies_to(platform):
+        pgo.check_applied(made / "libcluster_gossip.a")
     strip = platform.binutils + "strip"
     for file in (platform.folder / platform.shared, platform.command):
         if platform.is_macos:
@@ -78,6 +74,22 @@ def build(platform: Platform) -> None:
     run("bindings/c/hide-symbols.sh", static, BINUTILS=platform.binutils)
     if platform.is_macos and not IS_MAC:
         macho.link(platform, header_functions())
+
+
+def compile_all(command: list[str], target: str, built: Path, flags: list[str]) -> None:
+    run(
+        *("cargo", *command, "--target", target, "--release", "--locked"),
+        *("--package", "cluster-gossip-capi", "--package", "cluster-gossip-cli"),
+        *("--target-dir", built),
+        CARGO_ENCODED_RUSTFLAGS="\x1f".join(flags),
+        CARGO_INCREMENTAL="0",
+        CARGO_PROFILE_RELEASE_DEBUG="0",
+        # Packages are built once, so the time for one codegen unit and LTO does not matter here.
+        CARGO_PROFILE_RELEASE_CODEGEN_UNITS="1",
+        CARGO_PROFILE_RELEASE_LTO="thin",
+        CARGO_PROFILE_RELEASE_STRIP="symbols",
+        MACOSX_DEPLOYMENT_TARGET=f"{MACOS}.0",
+    )
 
 
 def remove_bitcode(library: Path, archiver: str) -> None:

@@ -81,7 +81,8 @@ def test_a_part_needs_only_its_tools(part: str, needs: str) -> None:
 
 def test_a_part_is_for_one_platform_by_default() -> None:
     status, needs = run(sys.executable, "packaging/dist.py", "--needs", "python")
-    assert (status, len(needs.split())) == (0, 2)
+    targets = [need for need in needs.split() if need not in ("zig", "llvm-tools")]
+    assert (status, len(targets)) == (0, 1)
     assert needs.startswith(os.uname().machine)
 
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable
 
-from .compilers import Go, Rust, RustTarget
+from .compilers import Go, LlvmTools, Rust, RustTarget
 from .dotnet import Dotnet
 from .sources import Conda, Npm, Script, System, SystemOr, Tool, Venv
 
@@ -144,6 +144,7 @@ TOOLS: dict[str, Tool] = {
     "windows-runtimes": Conda("windows-tools", "--windows; python 3.14.*; dotnet-runtime 10.*"),
     "windows-pytest": Script("windows-pytest", WINDOWS_PYTEST),
     "zig": venv("dist"),
+    "llvm-tools": LlvmTools(),
     # Packages and documentation
     "archivers": System("curl zip unzip", "type curl zip unzip"),
     "conan": venv("conan"),

@@ -62,3 +62,16 @@ class RustTarget(Tool):
             run("sh", "-c", f"rustup target add {self.target}"),
             f"rustup cannot add {self.target}; get its standard library where you got rustc",
         )
+
+
+class LlvmTools(Tool):
+    """The tools of the LLVM version that is inside rustc."""
+
+    def version(self) -> str | None:
+        return output('"$(rustc --print target-libdir)/../bin/llvm-profdata" --version')
+
+    def install(self) -> None:
+        check(
+            run("sh", "-c", "rustup component add llvm-tools"),
+            "rustup cannot add llvm-tools; get llvm-profdata where you got rustc",
+        )
