@@ -240,7 +240,7 @@ def slow_checks() -> list[Step]:
         python(
             "bench-calls",
             "tests/repo/test_bench_calls.py",
-            "build build-csharp",
+            "build-cli build-csharp",
             "go node redis hiredis calls-python namespaces",
             f"benches/calls/ bindings/csharp/ {GO} {NODE}",
         ),
