@@ -122,7 +122,7 @@ def stateful_set() -> Lab:
         assert sorted(last.get("/members")[1]) == names
         assert has_shared_file(last)
         cluster.site.nobody_was_dead()
-        cluster.site.refuses_plain_packets(9)
+        cluster.site.refuses_plain_packets(8)
     return cluster.lab
 
 
@@ -294,7 +294,7 @@ def systemd() -> Lab:
             for host, service in zip((7, 8, kept.host), (*moving, kept)):
                 start_unit(hosts, host, service.name, key)
             all_are_ready("without seeds")
-        hosts.refuses_plain_packets(8)
+        hosts.refuses_plain_packets(9)
     return hosts.lab
 
 
