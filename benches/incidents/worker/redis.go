@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"errors"
+	"net"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -28,8 +29,10 @@ type redisClient struct {
 func openRedis(name string, servers []string) system {
 	if len(servers) == 1 {
 		// Without timeouts, TCP carries a connection through an outage, and nothing is repeated.
+		// The client's default keepalive would close a subscription after 45 s of silence.
+		dialer := net.Dialer{Timeout: 5 * time.Second, KeepAlive: -1}
 		return redisClient{name: name, Client: redis.NewClient(&redis.Options{
-			Addr: servers[0] + ":6379", Protocol: 2, PoolSize: poolSize,
+			Addr: servers[0] + ":6379", Protocol: 2, PoolSize: poolSize, Dialer: dialer.DialContext,
 			ReadTimeout: -1, WriteTimeout: -1, ContextTimeoutEnabled: true,
 		})}
 	}
