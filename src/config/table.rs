@@ -482,10 +482,10 @@ settings! {
         /// How long messages are still queued for a listener that was declared dead without
         /// evidence that its process has exited. If it returns in time, it receives them, so a
         /// network outage or a pause loses nothing. Set it on senders and listeners. These messages
-        /// are the first to be dropped if max_message_buffer is full. If you set it explicitly, an
-        /// open request to one such listener also waits until its timeout. The effective value is
-        /// at most departed_grace. The default covers an outage of a minute, and the time in which
-        /// the members find each other again.
+        /// are the first to be dropped if max_message_buffer is full. An open request to one such
+        /// listener also waits until its timeout; with backplane=on, only if you set this value.
+        /// The effective value is at most departed_grace. The default covers an outage of a minute,
+        /// and the time in which the members find each other again.
         74 message_grace: Duration = "90s", Time in "0ms..24h", Fixed;
 
         /// Makes sends and requests fail with GOSSIP_ERR_NOT_READY while this node knows no member

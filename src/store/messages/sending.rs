@@ -263,9 +263,10 @@ impl Store {
     /// Whether an open request rides out an outage of its receiver. A request to all members does
     /// not, because one lost host would delay the replies of the others.
     fn waits_in_grace(&self, to: To<'_>) -> bool {
-        // Failing at the receiver's death lets the caller retry elsewhere, so waiting is opt-in.
-        let is_chosen = self.settings().is_message_grace_explicit;
-        to.is_with_grace() || is_chosen && !to.is_broadcast()
+        let settings = self.settings();
+        // An adapter keeps a client's call open meanwhile, and has a fallback for a dead worker.
+        let fails_fast = settings.backplane && !settings.is_message_grace_explicit;
+        to.is_with_grace() || !fails_fast && !to.is_broadcast()
     }
 
     fn is_kept_during_grace(&self, message: &Outgoing<'_>) -> bool {

@@ -108,7 +108,7 @@ fn request_into_outage(test: &mut Test, to: To<'_>) {
 #[test]
 fn open_request_to_one_member_rides_out_an_outage() {
     for seed in seeds(2) {
-        let mut test = Test::with_grace(seed, GRACE, LARGE);
+        let mut test = Test::in_world(seed, deployment(seed), 4);
         request_into_outage(&mut test, To::Member("m3"));
         assert!(test.apps.outcomes.is_empty(), "seed {seed}");
         test.reunite();
