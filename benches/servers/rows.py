@@ -41,22 +41,23 @@ def plan(builds: list[System], members: list[int], readers: int, load: Load) -> 
     def runs(measure: str, count: int, systems: list[System]) -> tuple[Run, ...]:
         return tuple(Run(measure, count, system) for system in systems)
 
-    rows = [
-        Row("latency", "latency", f"at all {count}, median", "ms", runs("latency", count, everyone))
-        for count in members
-    ]
-    for figure, unit in (("processor", "µs"), ("wake-ups", "")):
-        title = f"{figure} for a delivery at {most}"
+    rows = []
+    for count in members:
+        title = f"Latency to {count} nodes (p50)"
+        rows.append(Row("latency", "latency", title, "ms", runs("latency", count, everyone)))
+    for figure, name, unit in (("processor", "CPU time", "µs"), ("wake-ups", "Wakeups", "")):
+        title = f"{name} per delivery, {most} nodes"
         rows.append(Row("latency", figure, title, unit, runs("latency", most, everyone)))
     for kind in ("keys", "appends"):
         title = f"{load.keys:,} {kind} to {readers} readers"
         rows.append(Row(kind, kind, title, "1,000/s", runs(kind, readers + 1, stores)))
-    rows.append(Row("idle", "idle", f"idle at {most}", "ms/s a member", runs("idle", most, stores)))
-    rows.append(Row("read", "read", "a read", "µs", runs("read", 2, stores)))
+    title = f"Idle CPU time, {most} nodes"
+    rows.append(Row("idle", "idle", title, "ms/s per node", runs("idle", most, stores)))
+    rows.append(Row("read", "read", "Read latency", "µs", runs("read", 2, stores)))
     for language, ways in WAYS.items():
         for way in ways:
             systems = [replace(build, language=language, way=way) for build in builds]
-            title = f"{language}, {way}, at all {most}"
+            title = f"{language}, {way}, {most} nodes"
             rows.append(Row("languages", "latency", title, "ms", runs("latency", most, systems)))
     return rows
 

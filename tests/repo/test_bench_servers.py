@@ -47,22 +47,22 @@ def test_default_rows_have_a_figure_for_each_system_and_are_drawn(tmp_path):
     stored, image = tmp_path / "servers.json", tmp_path / "servers.svg"
     rows = figures(stored, "--rounds", "1")
     compared = {
-        "at all 3, median": [*STORES, "bare"],
-        "processor for a delivery at 3": [*STORES, "bare"],
-        "wake-ups for a delivery at 3": [*STORES, "bare"],
+        "Latency to 3 nodes (p50)": [*STORES, "bare"],
+        "CPU time per delivery, 3 nodes": [*STORES, "bare"],
+        "Wakeups per delivery, 3 nodes": [*STORES, "bare"],
         "2,500 keys to 2 readers": STORES,
         "2,500 appends to 2 readers": STORES,
-        "idle at 3": STORES,
-        "a read": STORES,
+        "Idle CPU time, 3 nodes": STORES,
+        "Read latency": STORES,
     }
     synchronous = ["Go, callback", "C, callback", "Python, callback", "C#, handler"]
     others = ["Go, channel", "Python, async for", "C#, async handler", "C#, await foreach"]
-    ways = {f"{way}, at all 3": ["ours"] for way in synchronous + others}
+    ways = {f"{way}, 3 nodes": ["ours"] for way in synchronous + others}
     assert {title: list(row["medians"]) for title, row in rows.items()} == {**compared, **ways}
     for title, row in rows.items():
-        assert min(row["medians"].values()) > 0 or title == "idle at 3", row
-    medians = [rows[f"Go, {way}, at all 3"]["medians"]["ours"] for way in ("channel", "callback")]
-    assert rows["Go, channel, at all 3"]["ratios"] == {"ours": medians[0] / medians[1]}
+        assert min(row["medians"].values()) > 0 or title == "Idle CPU time, 3 nodes", row
+    medians = [rows[f"Go, {way}, 3 nodes"]["medians"]["ours"] for way in ("channel", "callback")]
+    assert rows["Go, channel, 3 nodes"]["ratios"] == {"ours": medians[0] / medians[1]}
 
     subprocess.run([sys.executable, BENCH / "plot.py", stored, image], check=True)
     drawn = ElementTree.parse(image).getroot()
