@@ -408,11 +408,19 @@ def test_replicated_write_survives_a_crash_of_its_writer(open_node: Open) -> Non
 def test_barrier_opens_when_all_members_have_reached_it(open_node: Open) -> None:
     a, b = (run("barrier", node)["barrier"] for node in cluster_of(open_node, "a", "b"))
     with pytest.raises(TimeoutError):
-        a("loaded", 2, timeout=0.05)
-    b("loaded", 2, timeout=LIMIT_SECONDS)
-    a("loaded", 2, timeout=LIMIT_SECONDS)
+        a("alone", 2, timeout=0.05)
+    with ThreadPoolExecutor(2) as pool:
+        list(pool.map(lambda barrier: barrier("loaded", 2, LIMIT_SECONDS), (a, b)))
     with pytest.raises(TimeoutError):
         a("loaded", 3, timeout=0.05)
+
+
+def test_barrier_counts_a_member_that_has_exited(open_node: Open) -> None:
+    first, second = cluster_of(open_node, "a", "b")
+    run("barrier", first)["barrier"]("loaded", 1, LIMIT_SECONDS)
+    first.close()
+    until("a has left", lambda: len(second.members()) == 1)
+    run("barrier", second)["barrier"]("loaded", 2, LIMIT_SECONDS)
 
 
 # The sizes that docs/redis-etcd.md states for its recipes: ten times a usual size.
