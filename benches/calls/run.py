@@ -52,15 +52,21 @@ def measure(workers: Workers, row: Row, language: str, seconds: float) -> Result
     """The calls of a row take turns, so that other load distorts them alike."""
     calls = [call for call in (row.call, row.baseline, row.codec) if isinstance(call, Call)]
     counts, times = dict.fromkeys(calls, 1), {call: list[float]() for call in calls}
+
+    def time_per_call(call: Call) -> float:
+        # The batch can grow in any round, because a JIT compiler may have slowed the first ones.
+        while (elapsed := workers.time(language, call, counts[call])) < BATCH:
+            counts[call] *= 2
+        return elapsed / counts[call]
+
     for call in calls:
         # The first call may build an index or compile code.
         if workers.time(language, call, 1) < 100 * BATCH:
-            while workers.time(language, call, counts[call]) < BATCH:
-                counts[call] *= 2
+            time_per_call(call)
     end = time.monotonic() + seconds
     while len(times[row.call]) < ROUNDS_MIN or time.monotonic() < end:
         for call in calls:
-            times[call].append(workers.time(language, call, counts[call]) / counts[call])
+            times[call].append(time_per_call(call))
     medians = {call: statistics.median(each) for call, each in times.items()}
     baseline = medians[row.baseline] if isinstance(row.baseline, Call) else row.baseline
     codec = medians[row.codec] if row.codec else 0
