@@ -14,6 +14,7 @@ import stat
 import sys
 import threading
 import time
+import warnings
 
 from cluster_gossip import Kind, Node, errors
 
@@ -76,6 +77,8 @@ def sockets():
 
 
 def fork(node):
+    # Python warns of every fork in a process with threads, and an open node has some.
+    warnings.filterwarnings("ignore", "This process .* is multi-threaded", DeprecationWarning)
     for _ in range(20):
         child = os.fork()
         if child == 0:
