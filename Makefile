@@ -204,7 +204,7 @@ plots: ## Draws the simulated curves of docs/internals/benchmarks.md anew, and p
 # Huge pages, because these runs mostly wait for memory.
 sim-large: export GLIBC_TUNABLES = glibc.malloc.hugetlb=1
 sim-large: export SIM_PROFILE = release
-sim-large: ## Simulates 10,000 members that are split and heal, and that start at once. Needs up to 64 GiB.
+sim-large: ## Simulates 10,000 members that are split and heal, and that start at once. Needs about 100 GiB.
 	$(SIMULATE) --scenario large --begin acquainted --members 10000 --runs 1 --apart 0.5 --apart-for 35 --set departed_grace=20s
 	$(SIMULATE) --scenario surge --begin acquainted --members 3 --joining 9997 --dying 0
 
