@@ -50,9 +50,9 @@ bool fails(const cg::result<T> &found, gossip_status status, std::string_view wo
 
 TEST(owners_take_text_and_bytes) {
     auto a = open("web-0"), b = join(a, "web-1"), c = join(a, "web-2");
-    CHECK(*a.try_wait_for_members(3, patience));
+    // A member owns keys only once this node has heard that it is synced.
+    CHECK_SOON(ids(a.try_owners(std::string("job-0"), 9)) == "web-2 web-1 web-0 ");
     CHECK(ids(a.try_owners("job-0")) == "web-2 ");
-    CHECK(ids(a.try_owners(std::string("job-0"), 9)) == "web-2 web-1 web-0 ");
     CHECK(ids(a.try_owners(cg::bytes{'j', 'o', 'b', '-', '2'})) == "web-1 ");
     CHECK(a.try_owners(std::string_view()));
 }
