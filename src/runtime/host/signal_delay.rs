@@ -39,8 +39,12 @@ const ARMED: u32 = 1 << 31;
 /// The process that has armed the wrappers. In a forked child, signals pass straight through.
 static OWNER: AtomicU32 = AtomicU32::new(0);
 
-/// The thread that a held signal unparks. Never freed, because a handler may be using it.
+/// The thread that a held signal unparks. It outlives [`release`], because the handler that has
+/// caused the release may still be running.
 static LISTENER: AtomicPtr<Thread> = AtomicPtr::new(std::ptr::null_mut());
+
+/// Number of signal handlers that may be using [`LISTENER`].
+static LISTENER_USERS: AtomicUsize = AtomicUsize::new(0);
 
 /// The signals to wrap. The lock serializes this library's changes of the handlers.
 static WANTED: PerProcess<Mutex<&'static [c_int]>> = PerProcess::new();
@@ -49,13 +53,32 @@ static WANTED: PerProcess<Mutex<&'static [c_int]>> = PerProcess::new();
 pub(crate) fn arm(listener: &Thread, includes_interrupt: bool) {
     let mut wanted = WANTED.get(Mutex::default).lock();
     if wanted.is_empty() {
-        LISTENER.store(Box::into_raw(Box::new(listener.clone())), SeqCst);
+        replace_listener(listener);
         HELD.store(ARMED, SeqCst);
         OWNER.store(std::process::id(), SeqCst);
     }
     let signals: &[c_int] = if includes_interrupt { &[SIGTERM, SIGINT] } else { &[SIGTERM] };
     *wanted = std::cmp::max_by_key(*wanted, signals, |signals| signals.len());
     wanted.iter().for_each(|signal| update(*signal, wrapped));
+}
+
+/// Frees the previous listener, unless a handler is using it or it belongs to a parent process.
+fn replace_listener(listener: &Thread) {
+    let previous = LISTENER.swap(Box::into_raw(Box::new(listener.clone())), SeqCst);
+    if OWNER.load(SeqCst) == std::process::id() && LISTENER_USERS.load(SeqCst) == 0 {
+        // SAFETY: the owner has stored a box. No handler has it, and later ones load the new box.
+        drop(unsafe { Box::from_raw(previous) });
+    }
+}
+
+/// Runs in a signal handler, so it cannot protect the listener with a lock.
+fn unpark_listener() {
+    LISTENER_USERS.fetch_add(1, SeqCst);
+    // SAFETY: the pointer is null, or from a box that is not freed while it has a user.
+    if let Some(listener) = unsafe { LISTENER.load(SeqCst).as_ref() } {
+        listener.unpark();
+    }
+    LISTENER_USERS.fetch_sub(1, SeqCst);
 }
 
 /// Wraps the handlers that the application has installed since the last call.
@@ -143,9 +166,8 @@ fn hold(slot: usize, signal: c_int) -> bool {
         _ => Some(held | signal << 8),
     };
     let is_held = HELD.try_update(SeqCst, SeqCst, with_signal).is_ok();
-    // SAFETY: the pointer is null, or from a box that is never freed.
-    if is_held && let Some(listener) = unsafe { LISTENER.load(SeqCst).as_ref() } {
-        listener.unpark();
+    if is_held {
+        unpark_listener();
     }
     is_held
 }
