@@ -45,6 +45,7 @@ def build(platform: Platform) -> None:
         target += f".{GLIBC}"
     built = WORK / "target"
     if pgo.applies_to(platform):
+        flags += pgo.FLAGS
         instrumented = pgo.FOLDER / "target"
         compile_all([command, "--lib"], target, instrumented, [*flags, "-Cprofile-generate"])
         profile = pgo.record(instrumented / platform.target / "release" / platform.shared)

@@ -15,6 +15,9 @@ from pathlib import Path
 from platforms import ROOT, WORK, Platform, output, run, this_platform
 
 FOLDER = WORK / "pgo"
+# API calls run on the application's stack, which may be small. With a profile, LLVM would inline
+# functions with large frames into the send path, and every call would reserve their space.
+FLAGS = ["-Cllvm-args=-inline-max-stacksize=1024"]
 
 
 def applies_to(platform: Platform) -> bool:
