@@ -39,6 +39,8 @@ VCPKG = ROOT / "build" / "vcpkg"
 PYTHON = str(ROOT / "build" / "venv-dist" / "bin" / "python")
 EMULATOR = ["qemu-aarch64-static", "-L", "/usr/aarch64-linux-gnu"]
 ZIG = f"{PYTHON} -m ziglang cc -target"
+# By default, the wrapper calls the distribution's GCC, which may be too old for C23.
+MUSL_GCC = "env REALGCC=gcc musl-gcc"
 # Ends a test run that hangs. A machine under load needs a fraction of it for one cluster.
 PATIENCE_SECONDS = 300
 C_TESTS = ["contract", "state", "events", "cluster", "agreement", "callbacks"]
@@ -184,7 +186,7 @@ def c_aarch64(folder: Path) -> Command:
 @way("*-linux-musl-x86_64.tar.gz", "musl")
 def c_musl(folder: Path) -> Command:
     root = unpacked(folder, "linux-musl-x86_64")
-    compile_with("musl-gcc", root, folder, "-lcluster_gossip")
+    compile_with(MUSL_GCC, root, folder, "-lcluster_gossip")
     LOOKS["c-musl"] = [str(root / "bin" / "cluster-gossip")]
     return [*with_libraries(root / "lib"), str(folder / "member")]
 
@@ -211,7 +213,7 @@ def interface_glibc(folder: Path) -> None:
 
 @way("*-linux-musl-x86_64.tar.gz", "musl")
 def interface_musl(folder: Path) -> None:
-    run_c_tests(unpacked(folder, "linux-musl-x86_64"), "musl-gcc", [])
+    run_c_tests(unpacked(folder, "linux-musl-x86_64"), MUSL_GCC, [])
 
 
 @way("*-linux-aarch64.tar.gz", "zig qemu")
