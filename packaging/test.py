@@ -476,7 +476,7 @@ def is_made(package: str) -> bool:
 def try_way(name: str, outside: Path) -> Command | None:
     """Installs, and runs two processes of the program. Returns its command."""
     # In the checkout, cargo, git and Node.js would find this repository above the folder.
-    is_inside = WAYS[name].package and "node" not in WAYS[name].needs
+    is_inside = WAYS[name].package not in ("", "*.tgz")
     folder = (WORK / "test" if is_inside else outside) / name
     shutil.rmtree(folder, ignore_errors=True)
     folder.mkdir(parents=True)
