@@ -1,20 +1,22 @@
 //! Sends a gap marker for a topic that has arrived too late for a broadcast.
 //!
-//! A listener on an event loop does not wait for its peers at all. Its senders report the age of
-//! their last broadcast, and the listener decides whether that broadcast has followed its start.
+//! A sender cannot see how long a topic was in transit. It therefore reports the age of its last
+//! broadcast, and the listener decides whether that broadcast has followed its start.
 //!
-//! With `message_grace`, every listener gets a gap if its topic outlasts the wait in transit.
+//! With `message_grace`, a topic that is evidently late gets an unconditional gap.
 //! Example: B opens a topic during an outage of one second, and stops waiting for A to confirm it.
 //! A then broadcasts on that topic, and skips B. Nobody is declared dead, so no reunion follows.
 //! The sender reports the gap, because B cannot tell whether a late peer has sent anything.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use crate::collections::hash::HashMap;
 use crate::engine::context::Context;
 use crate::engine::coordination::confirmation::LATE;
 use crate::engine::messaging::lanes::{Lanes, is_reachable, report_gap};
 use crate::engine::messaging::merges::synced_at;
+use crate::engine::messaging::sender::STALLED;
 use crate::model::keys::TOPIC_PREFIX;
 use crate::model::{LifeId, MemberStatus};
 use crate::store::messages::buffer::Chunk;
@@ -32,6 +34,11 @@ pub(super) fn on_late_peer_absent(cx: &Context, life: LifeId) {
     if has_left && cx.is_staying() && !cx.settings.message_grace.is_zero() {
         report_gap(cx, life);
     }
+}
+
+/// How long a sender remembers a broadcast, which limits the transit time that it can cover.
+fn retention(cx: &Context) -> Duration {
+    cx.settings.message_grace.max(STALLED)
 }
 
 impl LateTopics {
@@ -68,7 +75,7 @@ impl LateTopics {
             let is_late = since <= missed.last_broadcast && cx.now.since(since) >= wait;
             let marker = if is_late && !cx.settings.message_grace.is_zero() {
                 Chunk::gap(topic)
-            } else if missed.is_unconfirmed() && opened.back(wait) <= missed.last_broadcast {
+            } else if missed.wants_age() && opened.back(retention(cx)) <= missed.last_broadcast {
                 Chunk::gap_if_older(topic, cx.now.since(missed.last_broadcast))
             } else {
                 continue;
@@ -79,7 +86,7 @@ impl LateTopics {
 
     pub(super) fn prune(&mut self, cx: &Context) {
         let age = cx.settings.message_grace.max(LATE);
-        cx.store.messages.broadcasts.retain(cx.now, age);
+        cx.store.messages.broadcasts.retain(cx.now, retention(cx));
         self.joined.retain(|_, joined| cx.now < *joined + age);
     }
 }

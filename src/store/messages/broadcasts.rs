@@ -6,7 +6,7 @@ use crate::collections::hash::HashMap;
 use crate::lock::Mutex;
 use crate::model::keys::TOPIC_PREFIX;
 use crate::store::entries::entry::Entry;
-use crate::store::messages::interest::unconfirmed_since;
+use crate::store::messages::interest::Start;
 use crate::time::Time;
 
 /// A topic that has arrived after a broadcast on it. The engine decides whether it was late.
@@ -16,9 +16,9 @@ pub(crate) struct Missed {
 }
 
 impl Missed {
-    /// Whether the listener has not waited for its peers.
-    pub(crate) fn is_unconfirmed(&self) -> bool {
-        unconfirmed_since(&self.interest).is_some()
+    /// Whether the listener's node compares the age of a broadcast with that of its listener.
+    pub(crate) fn wants_age(&self) -> bool {
+        Start::of(&self.interest).is_some()
     }
 }
 

@@ -5,10 +5,11 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering::SeqCst;
 use std::sync::atomic::{AtomicBool, AtomicU64};
 
+use crate::collections::hash::HashMap;
 use crate::error::{Result, Status, node_closed, shown};
 use crate::lock::Mutex;
 use crate::model::keys::{TOPIC_PREFIX, check_topic, topic_key};
-use crate::model::{ListenStart, Listener};
+use crate::model::{LifeId, ListenStart, Listener};
 use crate::store::Store;
 use crate::store::entries::entry::Entry;
 use crate::store::entries::writer::{SetRequest, Write};
@@ -18,26 +19,35 @@ use crate::store::events::queue::Queue;
 use crate::store::messages::requests::NOT_LISTENING;
 use crate::time::Time;
 
-/// Flag in the first byte of an interest entry: the member answers requests.
+/// Flags in the first byte of an interest entry: the member answers requests, and the topic's first
+/// listener waits for its peers.
 const REPLIES: u8 = 1;
+const WAITS: u8 = 2;
 
 pub(super) fn replies(interest: &Entry) -> bool {
     interest.value().first().is_some_and(|flags| flags & REPLIES != 0)
 }
 
-/// When a listener started that did not wait for its peers, by its own node's clock. The time
-/// follows the flags, and asks the senders to report the broadcasts that the listener has missed.
-pub(super) fn unconfirmed_since(interest: &Entry) -> Option<Time> {
-    let micros = interest.value().get(1..)?.first_chunk()?;
-    Some(Time::from_micros(u64::from_le_bytes(*micros)))
+/// The start of a topic's first listener. An entry that has it asks the senders to report the
+/// broadcasts that the listener may have missed.
+#[derive(Clone, Copy)]
+pub(super) struct Start {
+    /// By the clock of the listener's node.
+    time: Time,
+    waits: bool,
 }
 
-fn interest_value(replies: bool, unconfirmed_since: Option<Time>) -> Vec<u8> {
-    let flags = if replies { REPLIES } else { 0 };
-    match unconfirmed_since {
-        Some(since) => [&[flags][..], &since.as_micros().to_le_bytes()].concat(),
-        None => replies.then_some(flags).into_iter().collect(),
+impl Start {
+    pub(super) fn of(interest: &Entry) -> Option<Start> {
+        let (flags, rest) = interest.value().split_first()?;
+        let time = Time::from_micros(u64::from_le_bytes(*rest.first_chunk()?));
+        Some(Start { time, waits: flags & WAITS != 0 })
     }
+}
+
+fn interest_value(replies: bool, start: Start) -> Vec<u8> {
+    let flags = if replies { REPLIES } else { 0 } | if start.waits { WAITS } else { 0 };
+    [&[flags][..], &start.time.as_micros().to_le_bytes()].concat()
 }
 
 /// The publication state of this node's topics.
@@ -54,6 +64,11 @@ pub(crate) struct Interest {
     changed: AtomicU64,
     requested: AtomicU64,
     confirmed: AtomicU64,
+    /// The start of the newest topic, in microseconds.
+    last_start: AtomicU64,
+    /// For each peer, the start of the newest topic whose wait has ended without its confirmation.
+    /// No other lock is taken under this one.
+    skipped: Mutex<HashMap<LifeId, Time>>,
     /// The interest entries that have arrived while `is_recording` was set.
     arrivals: Mutex<Vec<Entry>>,
     is_recording: AtomicBool,
@@ -68,6 +83,15 @@ impl Interest {
     /// The sequence number that peers have yet to confirm.
     pub(crate) fn unconfirmed(&self) -> Option<u64> {
         Some(self.requested.load(SeqCst)).filter(|seq| *seq > self.confirmed.load(SeqCst))
+    }
+
+    /// Does not use the time of the engine call, which can precede another thread's `listen`.
+    pub(crate) fn note_skipped(&self, peer: LifeId) {
+        self.skipped.lock().insert(peer, Time::from_micros(self.last_start.load(SeqCst)));
+    }
+
+    pub(crate) fn retain_skipped(&self, is_known: impl Fn(LifeId) -> bool) {
+        self.skipped.lock().retain(|peer, _| is_known(*peer));
     }
 
     pub(in crate::store) fn note_arrival(&self, entry: &Entry) {
@@ -101,17 +125,17 @@ impl Store {
         // Topics without a listener must not count against the key limit.
         self.settle_listeners(now);
         self.hub.set_mailboxes(&self.messages.mailboxes);
-        let is_unconfirmed =
-            matches!(filter.subject, Subject::Topic(it) if it.start == ListenStart::NoWait);
+        let waits =
+            !matches!(filter.subject, Subject::Topic(it) if it.start == ListenStart::NoWait);
         self.subscribe(now, filter, queue, sub, tag).map_err(|_| node_closed())?;
-        self.publish_interest(now, &topic, is_unconfirmed).map_err(|error| {
+        self.publish_interest(now, &topic, waits).map_err(|error| {
             self.hub.unsubscribe(sub);
             error.within(format_args!("cannot listen on {}", shown(&topic)))
         })
     }
 
     /// Makes the entry of a topic match this node's listeners.
-    fn publish_interest(&self, now: Time, topic: &str, is_unconfirmed: bool) -> Result<()> {
+    fn publish_interest(&self, now: Time, topic: &str, waits: bool) -> Result<()> {
         let interest = &self.messages.interest;
         let mut outdated = interest.outdated.lock();
         let has =
@@ -120,8 +144,9 @@ impl Store {
         let key = topic_key(topic);
         // Only the first listener of a topic changes what the senders do.
         let published = self.entry(&key, self.own).filter(|entry| !entry.head().deleted);
-        let since = published.map_or(is_unconfirmed.then_some(now), |it| unconfirmed_since(&it));
-        let value = interest_value(has(true), since);
+        let start = published.as_ref().and_then(Start::of).unwrap_or(Start { time: now, waits });
+        interest.last_start.fetch_max(start.time.as_micros(), SeqCst);
+        let value = interest_value(has(true), start);
         let write =
             if listens { Write::Set(SetRequest::if_changed("", &value)) } else { Write::Delete };
         match self.write(now, &key, write) {
@@ -141,8 +166,15 @@ impl Store {
     fn update_interests(&self, now: Time, topics: impl IntoIterator<Item: AsRef<str>>) {
         for topic in topics {
             // Fails after the node has left, or during a ban, after which it is retried.
-            let _ = self.publish_interest(now, topic.as_ref(), false);
+            let _ = self.publish_interest(now, topic.as_ref(), true);
         }
+    }
+
+    /// When the topic's listener started, unless it has waited until `sender` knew it.
+    pub(super) fn unconfirmed_since(&self, topic: &str, sender: LifeId) -> Option<Time> {
+        let start = Start::of(&self.entry(&topic_key(topic), self.own)?)?;
+        let skipped = self.messages.interest.skipped.lock().get(&sender).copied();
+        (!start.waits || skipped >= Some(start.time)).then_some(start.time)
     }
 
     /// Withdraws the topics of listeners that have ended, and refuses requests dropped unread.

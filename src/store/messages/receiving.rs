@@ -8,13 +8,11 @@ use crate::collections::allocation;
 use crate::error::{Status, shown};
 use crate::lock::Mutex;
 use crate::model::event::Level;
-use crate::model::keys::topic_key;
 use crate::model::{LifeRef, ReplyStatus};
 use crate::store::Store;
 use crate::store::entries::entry::{ENTRY_OVERHEAD, Entry, EntryHead, Origin};
 use crate::store::events::listeners::Audience;
 use crate::store::events::queue::bundle::{Bundler, Cursor, Unread};
-use crate::store::messages::interest::unconfirmed_since;
 use crate::store::messages::requests::{Incoming, NOT_LISTENING, TIMEOUT_MAX};
 use crate::time::Time;
 use crate::wire::envelope::{Envelope, Kind};
@@ -123,7 +121,7 @@ impl<'a> Delivery<'a> {
         let broadcast = EarlyBroadcast { sender, topic: topic.into(), age, received: self.now };
         if self.store.may_have_missed(self.now, &broadcast) {
             self.gap(topic);
-        } else {
+        } else if self.store.unconfirmed_since(topic, self.sender.nonce).is_some() {
             self.store.messages.reception.early_broadcasts.lock().push(broadcast);
         }
     }
@@ -202,8 +200,7 @@ impl Store {
     /// Whether a broadcast may have followed the start of the topic's listener. The report's time
     /// in transit only makes the listener older, so no synchronized clocks are needed.
     fn may_have_missed(&self, now: Time, broadcast: &EarlyBroadcast) -> bool {
-        let interest = self.entry(&topic_key(&broadcast.topic), self.own);
-        let since = interest.as_ref().and_then(unconfirmed_since);
+        let since = self.unconfirmed_since(&broadcast.topic, broadcast.sender.nonce);
         since.is_some_and(|since| broadcast.age <= now.since(since))
     }
 

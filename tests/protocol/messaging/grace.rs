@@ -8,6 +8,7 @@ use cluster_gossip::store::messages::sending::Outgoing;
 use cluster_gossip::{ListenOptions, Status, To};
 use gossip_sim::checks::messages::ORDERED;
 use gossip_sim::run::{MS, SECOND, seeds};
+use gossip_sim::world::Latency;
 
 use super::messages::{LARGE, Test};
 use crate::helpers::{deployment, until_dead, until_whole};
@@ -465,8 +466,14 @@ fn joining_a_busy_topic_causes_no_gap() {
     }
 }
 
-/// Whether a listener that does not wait gets a gap for a broadcast at its start, or `earlier`.
-fn has_gap_without_waiting(seed: u64, grace: Duration, earlier: Option<Duration>) -> bool {
+/// Member 3 listens on a new topic, and member 0 broadcasts on it: `earlier`, or else right after
+/// the call has returned. The topic's packets take `transit`. Returns whether member 3 gets a gap.
+fn has_gap(
+    (seed, grace): (u64, Duration),
+    options: ListenOptions,
+    earlier: Option<Duration>,
+    transit: Duration,
+) -> bool {
     let mut test = Test::with_grace(seed, grace, LARGE);
     let broadcast = |test: &mut Test| {
         let message = Outgoing { to: To::All, topic: "new", type_url: "", value: &[] };
@@ -477,20 +484,45 @@ fn has_gap_without_waiting(seed: u64, grace: Duration, earlier: Option<Duration>
         broadcast(&mut test);
         test.run(earlier);
     }
-    let (filter, queue) = (Filter::listener("new", ListenOptions::new().no_wait()), Queue::new(0));
-    test.world.nodes[3].store.listen(test.world.now, filter, &queue, (1, 0)).unwrap();
+    let usual = std::mem::replace(&mut test.world.net.latency, Latency::constant(transit));
+    let (store, queue) = (test.world.nodes[3].store.clone(), Queue::new(0));
+    store.listen(test.world.now, Filter::listener("new", options), &queue, (1, 0)).unwrap();
+    let ticket = (options == ListenOptions::new()).then(|| store.request_listening());
     test.world.call(3, |engine, now| engine.handle_dirty(now));
+    let arrival = test.world.now + transit;
+    while ticket.is_some_and(|ticket| !store.is_listening(ticket)) {
+        test.run(MS);
+    }
     if earlier.is_none() {
         broadcast(&mut test);
     }
-    test.run(SECOND);
+    // The delay ends just before the topic arrives, so that no other packet overtakes it by much.
+    test.run(arrival.since(test.world.now).saturating_sub(MS));
+    test.world.net.latency = usual;
+    test.run(3 * SECOND);
     test.gaps_at(3) > 0
+}
+
+fn with_and_without_grace() -> impl Iterator<Item = (u64, Duration)> {
+    seeds(4).into_iter().zip([GRACE, Duration::ZERO].into_iter().cycle())
 }
 
 #[test]
 fn listener_that_does_not_wait_gets_a_gap_only_for_a_broadcast_after_its_start() {
-    for (seed, grace) in seeds(2).into_iter().zip([GRACE, Duration::ZERO]) {
-        assert!(has_gap_without_waiting(seed, grace, None), "seed {seed}");
-        assert!(!has_gap_without_waiting(seed, grace, Some(50 * MS)), "seed {seed}");
+    let options = ListenOptions::new().no_wait();
+    for case in with_and_without_grace() {
+        for transit in [MS, 700 * MS] {
+            assert!(has_gap(case, options, None, transit), "{case:?}, {transit:?}");
+            assert!(!has_gap(case, options, Some(50 * MS), transit), "{case:?}, {transit:?}");
+        }
+    }
+}
+
+/// The sender sees a topic that seems new, because an entry's age excludes its time in transit.
+#[test]
+fn listener_whose_wait_ends_during_a_latency_spike_gets_a_gap_for_a_later_broadcast() {
+    for case in with_and_without_grace() {
+        assert!(has_gap(case, ListenOptions::new(), None, 700 * MS), "{case:?}");
+        assert!(!has_gap(case, ListenOptions::new(), Some(50 * MS), 700 * MS), "{case:?}");
     }
 }
