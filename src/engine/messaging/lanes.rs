@@ -95,11 +95,17 @@ impl Lanes {
         self.agenda.first().map_or(Time::NEVER, |(due, _)| *due)
     }
 
-    /// The open lanes with unacknowledged messages, as of the last [`Lanes::transmit`].
-    pub(super) fn unacknowledged(&self) -> impl Iterator<Item = (LifeId, &Sender)> {
+    /// The open lanes with unacknowledged messages or gap markers, as of the last
+    /// [`Lanes::transmit`].
+    pub(super) fn busy(&self) -> impl Iterator<Item = (LifeId, &Sender)> {
         let open = self.agenda.iter().filter(|(_, life)| !self.suspended.contains(life));
-        let busy = open.map(|(_, life)| (*life, &self.lanes[life].sender));
-        busy.filter(|(_, sender)| sender.oldest().is_some())
+        let senders = open.map(|(_, life)| (*life, &self.lanes[life].sender));
+        senders.filter(|(_, sender)| sender.backlog() > 0)
+    }
+
+    /// The open lanes with unacknowledged messages.
+    pub(super) fn unacknowledged(&self) -> impl Iterator<Item = (LifeId, &Sender)> {
+        self.busy().filter(|(_, sender)| sender.oldest().is_some())
     }
 
     /// The members within their grace for which messages are queued, each with the number of

@@ -101,10 +101,8 @@ impl Listening {
                 self.round = Some(round);
                 return;
             }
-            for life in self.peers.keys().filter(|life| self.is_late(**life)) {
-                cx.store.messages.interest.note_skipped(*life);
-            }
-            cx.store.confirm_listening(round.goal);
+            let confirming = self.peers.iter().filter(|(_, peer)| peer.holds >= round.goal);
+            cx.store.confirm_listening(cx.now, round.goal, confirming.map(|(life, _)| *life));
         }
     }
 
@@ -135,9 +133,7 @@ impl Listening {
 
     /// Asks the late peers whether they have caught up. Call it about once a second.
     pub(super) fn query_late_peers(&mut self, cx: &mut Context) {
-        let is_known = |life| cx.members.claim(life).is_some();
-        self.peers.retain(|life, _| is_known(*life));
-        cx.store.messages.interest.retain_skipped(is_known);
+        self.peers.retain(|life, _| cx.members.claim(*life).is_some());
         let late = self.peers.keys().filter(|it| self.is_late(**it) && is_reachable(cx, **it));
         let late = late.take(confirmation::ROUTING.queries_max);
         for to in late.filter_map(|life| cx.members.target(*life)).collect::<Vec<_>>() {

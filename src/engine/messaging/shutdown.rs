@@ -41,11 +41,12 @@ impl Messaging {
         senders.map(|(life, _)| cx.timeout(life, Wait::Path)).max().unwrap_or_default()
     }
 
-    /// Whether no message is half received, and responsive receivers have all that was sent.
+    /// Whether no message is half received, and responsive receivers have all that was sent. That
+    /// includes the markers that they would ignore, because a missing one causes a gap.
     pub(crate) fn is_settled(&self, cx: &Context) -> bool {
         !self.lanes.recent_senders(cx.now).any(|(_, lane)| lane.is_incomplete())
             && !cx.store.messages.buffer.is_due()
-            && self.lanes.unacknowledged().all(|(life, lane)| lane.is_stuck(cx, life, LATE))
+            && self.lanes.busy().all(|(life, lane)| lane.is_stuck(cx, life, LATE))
     }
 
     /// Whether a receiver that lacks messages has made progress within `leave_timeout`.

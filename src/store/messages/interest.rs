@@ -5,7 +5,6 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering::SeqCst;
 use std::sync::atomic::{AtomicBool, AtomicU64};
 
-use crate::collections::hash::HashMap;
 use crate::error::{Result, Status, node_closed, shown};
 use crate::lock::Mutex;
 use crate::model::keys::{TOPIC_PREFIX, check_topic, topic_key};
@@ -17,12 +16,11 @@ use crate::store::events::hub::{Filter, Subject};
 use crate::store::events::listeners::Audience;
 use crate::store::events::queue::Queue;
 use crate::store::messages::requests::NOT_LISTENING;
+use crate::store::messages::waits::Waits;
 use crate::time::Time;
 
-/// Flags in the first byte of an interest entry: the member answers requests, and the topic's first
-/// listener waits for its peers.
+/// Flag in the first byte of an interest entry: the member answers requests.
 const REPLIES: u8 = 1;
-const WAITS: u8 = 2;
 
 pub(super) fn replies(interest: &Entry) -> bool {
     interest.value().first().is_some_and(|flags| flags & REPLIES != 0)
@@ -34,20 +32,22 @@ pub(super) fn replies(interest: &Entry) -> bool {
 pub(super) struct Start {
     /// By the clock of the listener's node.
     time: Time,
-    waits: bool,
+    /// For a listener that waits for its peers, the last change of the topics before this one.
+    preceding: Option<u64>,
 }
 
 impl Start {
     pub(super) fn of(interest: &Entry) -> Option<Start> {
-        let (flags, rest) = interest.value().split_first()?;
-        let time = Time::from_micros(u64::from_le_bytes(*rest.first_chunk()?));
-        Some(Start { time, waits: flags & WAITS != 0 })
+        let (words, _) = interest.value().get(1..)?.as_chunks();
+        let mut words = words.iter().copied().map(u64::from_le_bytes);
+        Some(Start { time: Time::from_micros(words.next()?), preceding: words.next() })
     }
 }
 
 fn interest_value(replies: bool, start: Start) -> Vec<u8> {
-    let flags = if replies { REPLIES } else { 0 } | if start.waits { WAITS } else { 0 };
-    [&[flags][..], &start.time.as_micros().to_le_bytes()].concat()
+    let flags = if replies { REPLIES } else { 0 };
+    let words = [Some(start.time.as_micros()), start.preceding].into_iter().flatten();
+    [flags].into_iter().chain(words.flat_map(u64::to_le_bytes)).collect()
 }
 
 /// The publication state of this node's topics.
@@ -64,11 +64,8 @@ pub(crate) struct Interest {
     changed: AtomicU64,
     requested: AtomicU64,
     confirmed: AtomicU64,
-    /// The start of the newest topic, in microseconds.
-    last_start: AtomicU64,
-    /// For each peer, the start of the newest topic whose wait has ended without its confirmation.
     /// No other lock is taken under this one.
-    skipped: Mutex<HashMap<LifeId, Time>>,
+    waits: Mutex<Waits>,
     /// The interest entries that have arrived while `is_recording` was set.
     arrivals: Mutex<Vec<Entry>>,
     is_recording: AtomicBool,
@@ -83,15 +80,6 @@ impl Interest {
     /// The sequence number that peers have yet to confirm.
     pub(crate) fn unconfirmed(&self) -> Option<u64> {
         Some(self.requested.load(SeqCst)).filter(|seq| *seq > self.confirmed.load(SeqCst))
-    }
-
-    /// Does not use the time of the engine call, which can precede another thread's `listen`.
-    pub(crate) fn note_skipped(&self, peer: LifeId) {
-        self.skipped.lock().insert(peer, Time::from_micros(self.last_start.load(SeqCst)));
-    }
-
-    pub(crate) fn retain_skipped(&self, is_known: impl Fn(LifeId) -> bool) {
-        self.skipped.lock().retain(|peer, _| is_known(*peer));
     }
 
     pub(in crate::store) fn note_arrival(&self, entry: &Entry) {
@@ -144,8 +132,8 @@ impl Store {
         let key = topic_key(topic);
         // Only the first listener of a topic changes what the senders do.
         let published = self.entry(&key, self.own).filter(|entry| !entry.head().deleted);
-        let start = published.as_ref().and_then(Start::of).unwrap_or(Start { time: now, waits });
-        interest.last_start.fetch_max(start.time.as_micros(), SeqCst);
+        let new = Start { time: now, preceding: waits.then(|| interest.changed.load(SeqCst)) };
+        let start = published.as_ref().and_then(Start::of).unwrap_or(new);
         let value = interest_value(has(true), start);
         let write =
             if listens { Write::Set(SetRequest::if_changed("", &value)) } else { Write::Delete };
@@ -170,11 +158,12 @@ impl Store {
         }
     }
 
-    /// When the topic's listener started, unless it has waited until `sender` knew it.
+    /// When the topic's listener took effect, unless `sender` has known it by then.
     pub(super) fn unconfirmed_since(&self, topic: &str, sender: LifeId) -> Option<Time> {
         let start = Start::of(&self.entry(&topic_key(topic), self.own)?)?;
-        let skipped = self.messages.interest.skipped.lock().get(&sender).copied();
-        (!start.waits || skipped >= Some(start.time)).then_some(start.time)
+        let Some(preceding) = start.preceding else { return Some(start.time) };
+        let end = self.messages.interest.waits.lock().ended_without(sender, preceding)?;
+        Some(end.max(start.time))
     }
 
     /// Withdraws the topics of listeners that have ended, and refuses requests dropped unread.
@@ -225,7 +214,14 @@ impl Store {
         self.is_synced() && self.messages.interest.confirmed.load(SeqCst) >= ticket
     }
 
-    pub(crate) fn confirm_listening(&self, ticket: u64) {
+    /// Ends the wait for a ticket, which these peers have confirmed.
+    pub(crate) fn confirm_listening(
+        &self,
+        now: Time,
+        ticket: u64,
+        peers: impl Iterator<Item = LifeId>,
+    ) {
+        self.messages.interest.waits.lock().end(now, ticket, peers);
         self.messages.interest.confirmed.fetch_max(ticket, SeqCst);
         self.check_goals();
     }

@@ -3,6 +3,7 @@
 //! | file | job |
 //! | --- | --- |
 //! | `interest` | publishes this node's topics, and lists those of all members |
+//! | `waits` | remembers which peers have confirmed this node's topics in time |
 //! | `sending` | validates a message, chooses its receivers and queues it |
 //! | `alone` | reports a publisher that has not found its cluster |
 //! | `broadcasts` | finds the listeners whose topic arrived after a broadcast |
@@ -31,6 +32,7 @@ pub(crate) mod receiving;
 pub mod requests;
 mod retry;
 pub mod sending;
+mod waits;
 
 use std::net::SocketAddr;
 use std::sync::Arc;

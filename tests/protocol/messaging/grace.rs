@@ -526,3 +526,29 @@ fn listener_whose_wait_ends_during_a_latency_spike_gets_a_gap_for_a_later_broadc
         assert!(!has_gap(case, ListenOptions::new(), Some(50 * MS), 700 * MS), "{case:?}");
     }
 }
+
+#[test]
+fn sender_that_leaves_repeats_a_lost_report_instead_of_causing_a_gap() {
+    for seed in seeds(4) {
+        let mut test = Test::with_grace(seed, GRACE, LARGE);
+        let job = test.world.start("job", &[0], |_| ());
+        test.run(3 * SECOND);
+        let message = Outgoing { to: To::All, topic: "new", type_url: "", value: &[] };
+        assert_eq!(test.world.nodes[job].store.send(test.world.now, message), Ok(0));
+        test.run(SECOND);
+
+        test.world.cuts.one_way(job, 3);
+        let filter = Filter::listener("new", ListenOptions::new().no_wait());
+        let queue = Queue::new(0);
+        test.world.nodes[3].store.listen(test.world.now, filter, &queue, (1, 0)).unwrap();
+        test.world.call(3, |engine, now| engine.handle_dirty(now));
+        while test.world.nodes[job].store.listeners(test.world.now, Some("new")).is_empty() {
+            test.run(MS);
+        }
+        test.world.leave(job);
+        test.run(50 * MS);
+        test.world.heal();
+        test.run(10 * SECOND);
+        assert_eq!(test.gaps_at(3), 0, "seed {seed}");
+    }
+}
