@@ -130,10 +130,11 @@ impl Store {
             |is_request| self.hub.has_listener(topic, Audience { is_local: false, is_request });
         let listens = has(false) && !interest.withdrawn.lock().contains(topic);
         let key = topic_key(topic);
-        // Only the first listener of a topic changes what the senders do.
+        // The entry has the start of the listener that takes effect first.
         let published = self.entry(&key, self.own).filter(|entry| !entry.head().deleted);
         let new = Start { time: now, preceding: waits.then(|| interest.changed.load(SeqCst)) };
-        let start = published.as_ref().and_then(Start::of).unwrap_or(new);
+        let is_first = |old: &Start| waits || old.preceding < Some(interest.confirmed.load(SeqCst));
+        let start = published.as_ref().and_then(Start::of).filter(is_first).unwrap_or(new);
         let value = interest_value(has(true), start);
         let write =
             if listens { Write::Set(SetRequest::if_changed("", &value)) } else { Write::Delete };

@@ -1,5 +1,6 @@
 //! Outages with and without `message_grace`: which messages arrive, and who gets a gap.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use cluster_gossip::store::events::hub::Filter;
@@ -466,35 +467,57 @@ fn joining_a_busy_topic_causes_no_gap() {
     }
 }
 
-/// Member 3 listens on a new topic, and member 0 broadcasts on it: `earlier`, or else right after
-/// the call has returned. The topic's packets take `transit`. Returns whether member 3 gets a gap.
+/// When a broadcast is sent, relative to the call that opens a listener.
+#[derive(Clone, Copy, PartialEq)]
+enum Sent {
+    Before,
+    During,
+    After,
+}
+
+impl Test {
+    fn broadcast_on_new_topic(&mut self, node: usize) {
+        let message = Outgoing { to: To::All, topic: "new", type_url: "", value: &[] };
+        assert_eq!(self.world.nodes[node].store.send(self.world.now, message), Ok(0));
+        self.world.call(node, |engine, now| engine.handle_dirty(now));
+    }
+
+    fn listen_on_new_topic(&mut self, node: usize, options: ListenOptions, sub: u64) -> Arc<Queue> {
+        let (filter, queue) = (Filter::listener("new", options), Queue::new(0));
+        self.world.nodes[node].store.listen(self.world.now, filter, &queue, (sub, 0)).unwrap();
+        self.world.call(node, |engine, now| engine.handle_dirty(now));
+        queue
+    }
+}
+
+/// Member 3 opens these listeners on a new topic, whose packets take `transit`, and member 0
+/// broadcasts on it. Returns whether member 3 gets a gap.
 fn has_gap(
     (seed, grace): (u64, Duration),
-    options: ListenOptions,
-    earlier: Option<Duration>,
+    listeners: &[ListenOptions],
+    sent: Sent,
     transit: Duration,
 ) -> bool {
     let mut test = Test::with_grace(seed, grace, LARGE);
-    let broadcast = |test: &mut Test| {
-        let message = Outgoing { to: To::All, topic: "new", type_url: "", value: &[] };
-        assert_eq!(test.world.nodes[0].store.send(test.world.now, message), Ok(0));
-        test.world.call(0, |engine, now| engine.handle_dirty(now));
-    };
-    if let Some(earlier) = earlier {
-        broadcast(&mut test);
-        test.run(earlier);
+    if sent == Sent::Before {
+        test.broadcast_on_new_topic(0);
+        test.run(50 * MS);
     }
     let usual = std::mem::replace(&mut test.world.net.latency, Latency::constant(transit));
-    let (store, queue) = (test.world.nodes[3].store.clone(), Queue::new(0));
-    store.listen(test.world.now, Filter::listener("new", options), &queue, (1, 0)).unwrap();
-    let ticket = (options == ListenOptions::new()).then(|| store.request_listening());
-    test.world.call(3, |engine, now| engine.handle_dirty(now));
     let arrival = test.world.now + transit;
-    while ticket.is_some_and(|ticket| !store.is_listening(ticket)) {
-        test.run(MS);
+    let queues = listeners.iter().zip(1..).map(|(it, sub)| test.listen_on_new_topic(3, *it, sub));
+    let _queues: Vec<_> = queues.collect();
+    if listeners == [ListenOptions::new()] {
+        let ticket = test.world.nodes[3].store.request_listening();
+        test.world.call(3, |engine, now| engine.handle_dirty(now));
+        test.run(100 * MS);
+        if sent == Sent::During {
+            test.broadcast_on_new_topic(0);
+        }
+        assert!(test.world.run_until(SECOND, MS, |it| it.nodes[3].store.is_listening(ticket)));
     }
-    if earlier.is_none() {
-        broadcast(&mut test);
+    if sent == Sent::After {
+        test.broadcast_on_new_topic(0);
     }
     // The delay ends just before the topic arrives, so that no other packet overtakes it by much.
     test.run(arrival.since(test.world.now).saturating_sub(MS));
@@ -509,21 +532,31 @@ fn with_and_without_grace() -> impl Iterator<Item = (u64, Duration)> {
 
 #[test]
 fn listener_that_does_not_wait_gets_a_gap_only_for_a_broadcast_after_its_start() {
-    let options = ListenOptions::new().no_wait();
+    let listeners = [ListenOptions::new().no_wait()];
     for case in with_and_without_grace() {
         for transit in [MS, 700 * MS] {
-            assert!(has_gap(case, options, None, transit), "{case:?}, {transit:?}");
-            assert!(!has_gap(case, options, Some(50 * MS), transit), "{case:?}, {transit:?}");
+            assert!(has_gap(case, &listeners, Sent::After, transit), "{case:?}, {transit:?}");
+            assert!(!has_gap(case, &listeners, Sent::Before, transit), "{case:?}, {transit:?}");
         }
+    }
+}
+
+#[test]
+fn listener_that_does_not_wait_gets_a_gap_although_an_earlier_listener_is_not_in_effect() {
+    let [later, no_wait] = [ListenOptions::new().wait_later(), ListenOptions::new().no_wait()];
+    for case in with_and_without_grace() {
+        assert!(!has_gap(case, &[later], Sent::After, MS), "{case:?}");
+        assert!(has_gap(case, &[later, no_wait], Sent::After, MS), "{case:?}");
     }
 }
 
 /// The sender sees a topic that seems new, because an entry's age excludes its time in transit.
 #[test]
-fn listener_whose_wait_ends_during_a_latency_spike_gets_a_gap_for_a_later_broadcast() {
+fn listener_whose_wait_ends_during_a_latency_spike_gets_a_gap_only_for_a_later_broadcast() {
     for case in with_and_without_grace() {
-        assert!(has_gap(case, ListenOptions::new(), None, 700 * MS), "{case:?}");
-        assert!(!has_gap(case, ListenOptions::new(), Some(50 * MS), 700 * MS), "{case:?}");
+        let gaps = [Sent::Before, Sent::During, Sent::After]
+            .map(|sent| has_gap(case, &[ListenOptions::new()], sent, 700 * MS));
+        assert_eq!(gaps, [false, false, true], "{case:?}");
     }
 }
 
@@ -533,18 +566,14 @@ fn sender_that_leaves_repeats_a_lost_report_instead_of_causing_a_gap() {
         let mut test = Test::with_grace(seed, GRACE, LARGE);
         let job = test.world.start("job", &[0], |_| ());
         test.run(3 * SECOND);
-        let message = Outgoing { to: To::All, topic: "new", type_url: "", value: &[] };
-        assert_eq!(test.world.nodes[job].store.send(test.world.now, message), Ok(0));
+        test.broadcast_on_new_topic(job);
         test.run(SECOND);
 
         test.world.cuts.one_way(job, 3);
-        let filter = Filter::listener("new", ListenOptions::new().no_wait());
-        let queue = Queue::new(0);
-        test.world.nodes[3].store.listen(test.world.now, filter, &queue, (1, 0)).unwrap();
-        test.world.call(3, |engine, now| engine.handle_dirty(now));
-        while test.world.nodes[job].store.listeners(test.world.now, Some("new")).is_empty() {
-            test.run(MS);
-        }
+        let _queue = test.listen_on_new_topic(3, ListenOptions::new().no_wait(), 1);
+        assert!(test.world.run_until(SECOND, MS, |world| {
+            !world.nodes[job].store.listeners(world.now, Some("new")).is_empty()
+        }));
         test.world.leave(job);
         test.run(50 * MS);
         test.world.heal();

@@ -286,6 +286,7 @@ fn rollout_on_a_long_path_causes_no_gap() {
         test.run(5 * SECOND);
         let new = test.world.start("new", &[1], |_| ());
         test.apps.listen(&mut test.world, new);
+        test.world.nodes[new].store.request_listening();
         for _ in 0..250 {
             test.apps.send(&mut test.world, 0, To::Others, 8).unwrap();
             test.run(20 * MS);
