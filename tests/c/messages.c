@@ -57,8 +57,13 @@ TEST(only_valid_messages_arrive) {
     CHECK_OK(gossip_send(a, "b", TOPIC, WORD("hello"), 0, &count, ERRBUF));
     CHECK_EQ(count, 1);
 
-    CHECK_OK(gossip_queue_take(queue, 1, PATIENCE_MS, &events));
-    const gossip_event *event = gossip_events_at(events, 0);
+    /* A stalled sender cannot tell that "early" preceded the listener, and reports a gap. */
+    const gossip_event *event;
+    do {
+        gossip_events_free(events);
+        CHECK_OK(gossip_queue_take(queue, 1, PATIENCE_MS, &events));
+        event = gossip_events_at(events, 0);
+    } while (gossip_entry_gap(gossip_event_entry(event)));
     CHECK_EQ(gossip_event_kind(event), GOSSIP_EVENT_MESSAGE);
     CHECK_EQ(gossip_event_tag(event), 7);
     CHECK_TEXT(gossip_entry_member(gossip_event_entry(event), NULL), "a");
