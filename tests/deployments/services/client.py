@@ -14,13 +14,14 @@ outcomes = collections.Counter()
 
 
 def call_forever(web):
+    # Building an opener loads the CA certificates. On a busy machine, that takes longer than the
+    # 250 ms that a client has between picking an endpoint and connecting to it.
+    opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
     while True:
         endpoint = "no endpoint"
         try:
             endpoint = web.pick()
-            with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(
-                endpoint, timeout=10
-            ) as response:
+            with opener.open(endpoint, timeout=10) as response:
                 outcomes[response.read().decode()] += 1
         except (GossipError, OSError) as error:
             outcomes[f"{endpoint}: {error!r}"] += 1
