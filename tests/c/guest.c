@@ -597,12 +597,15 @@ static void open_and_close(int i) {
     if (i % 2 == 0) CHECK_OK(gossip_close(node));
 }
 
+/* Counted before the first node opens, because a thread of an earlier test may still be ending:
+ * gossip-signals outlives its node by up to a second. */
+static int threads_at_start;
+
 TEST(a_thousand_opens_and_closes_leave_nothing_behind) {
-    int i, threads_before, descriptors_before;
+    int i, descriptors_before;
     long memory;
     const int times = (int)check_scaled(1000);
-    threads_before = threads();
-    if (threads_before < 0) SKIP("no /proc/self/task");
+    if (threads_at_start < 0) SKIP("no /proc/self/task");
     descriptors_before = descriptors();
     /* The first rounds fill caches of allocators and tables. */
     for (i = 0; i < times / 5; ++i) {
@@ -614,7 +617,7 @@ TEST(a_thousand_opens_and_closes_leave_nothing_behind) {
         open_and_close(i);
         CHECK_STILL();
     }
-    CHECK(UNTIL(threads() == threads_before));
+    CHECK(UNTIL(threads() == threads_at_start));
     CHECK(UNTIL(descriptors() == descriptors_before));
     /* 4 MiB in 1,000 rounds is 4 kB a round, less than the smallest object of a node. Only in
      * plain mode, because the tools keep freed memory. */
@@ -630,6 +633,7 @@ int main(int argc, char **argv) {
     if (argc == 3 && strcmp(argv[1], "--quiet") == 0) return quiet(argv[2]);
     if (argc == 3 && strcmp(argv[1], "--exit-in-callback") == 0) return exit_in_callback();
     if (argc == 3 && strcmp(argv[1], "--fill-memory") == 0) return fill_memory(argv[2]);
+    threads_at_start = threads();
     RUN(the_first_node_leaves_no_descriptor_behind);
     /* valgrind opens descriptors above a limit that the test sets. */
     if (!check_mode_is("valgrind")) RUN(without_descriptors_a_node_says_so_and_leaves_none_behind);
