@@ -143,6 +143,9 @@ pub extern "C" fn gossip_withdraw(node: gossip_node) -> gossip_status {
 /// it restores the handler and sends the signal again. The default action, an ignored signal, a
 /// handler with SA_RESETHAND and sigwait do not change. Does nothing on Windows.
 ///
+/// A call during that withdrawal returns after the signal has been sent again. So a program that
+/// ends when its jobs stop can repeat the call before it exits, and does not miss the signal.
+///
 /// flags: GOSSIP_SIGNALS_INTERRUPT or 0. GOSSIP_ERR_NO_RESOURCES if no thread can start.
 #[unsafe(no_mangle)]
 pub extern "C" fn gossip_withdraw_on_signals(node: gossip_node, flags: u32) -> gossip_status {

@@ -38,6 +38,7 @@ exports.leaveOnSignals = leaveOnSignals;
 exports.withdrawOnSignals = withdrawOnSignals;
 // Leaves the cluster before a signal ends the process.
 const node_os_1 = require("node:os");
+const node_timers_1 = require("node:timers");
 const node_worker_threads_1 = require("node:worker_threads");
 const errors_1 = require("./errors");
 const c = __importStar(require("./generated/calls"));
@@ -64,6 +65,8 @@ let isInstalled = false;
 let leavesAlways = false;
 /** When the signal that ends the process arrived. */
 let stoppingSince;
+/** Whether the event loop is running its extra turn for a held signal. */
+let isInLastTurn = false;
 /**
  * Makes all nodes of this process leave before SIGTERM, SIGINT or SIGHUP kills it. The program keeps
  * running meanwhile, so that leader jobs and handlers can finish.
@@ -87,11 +90,26 @@ function withdrawOnSignals(node) {
     joined.set(node, closed);
     serving.add(node);
     install();
-    c.gossip_withdraw_on_signals(node.handle, k.SIGNALS_INTERRUPT);
+    holdSignals(node);
+}
+const holdSignals = (node) => c.gossip_withdraw_on_signals(node.handle, k.SIGNALS_INTERRUPT);
+// The library stops jobs and withdraws endpoints while it holds a signal, which can leave the event
+// loop empty. The process would then exit without running the signal's listeners, or the signal
+// would kill it in the middle of its exit, before the node has left.
+function receiveHeldSignal() {
+    isInLastTurn = !isInLastTurn && serving.size > 0;
+    if (!isInLastTurn)
+        return;
+    // This call returns only after the library has sent a held signal again.
+    for (const node of serving)
+        (0, errors_1.attempt)(() => holdSignals(node), "FAILED");
+    (0, node_timers_1.setImmediate)(() => { });
 }
 function install() {
-    if (!isInstalled)
+    if (!isInstalled) {
         process.on("newListener", updateSoon).on("removeListener", update);
+        process.on("beforeExit", receiveHeldSignal);
+    }
     isInstalled = true;
     SIGNALS.forEach(update);
 }

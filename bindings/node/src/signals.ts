@@ -1,7 +1,8 @@
 // Leaves the cluster before a signal ends the process.
 import { constants } from "node:os";
+import { setImmediate } from "node:timers";
 import { isMainThread } from "node:worker_threads";
-import { GossipError } from "./errors";
+import { attempt, GossipError } from "./errors";
 import * as c from "./generated/calls";
 import * as k from "./generated/constants";
 import { closeHooks, leaveAtExit, type Node, openNodes } from "./node";
@@ -33,6 +34,8 @@ let isInstalled = false;
 let leavesAlways = false;
 /** When the signal that ends the process arrived. */
 let stoppingSince: number | undefined;
+/** Whether the event loop is running its extra turn for a held signal. */
+let isInLastTurn = false;
 
 /**
  * Makes all nodes of this process leave before SIGTERM, SIGINT or SIGHUP kills it. The program keeps
@@ -58,11 +61,28 @@ export function withdrawOnSignals(node: Node): void {
   joined.set(node, closed);
   serving.add(node);
   install();
+  holdSignals(node);
+}
+
+const holdSignals = (node: Node): void =>
   c.gossip_withdraw_on_signals(node.handle, k.SIGNALS_INTERRUPT);
+
+// The library stops jobs and withdraws endpoints while it holds a signal, which can leave the event
+// loop empty. The process would then exit without running the signal's listeners, or the signal
+// would kill it in the middle of its exit, before the node has left.
+function receiveHeldSignal(): void {
+  isInLastTurn = !isInLastTurn && serving.size > 0;
+  if (!isInLastTurn) return;
+  // This call returns only after the library has sent a held signal again.
+  for (const node of serving) attempt(() => holdSignals(node), "FAILED");
+  setImmediate(() => {});
 }
 
 function install(): void {
-  if (!isInstalled) process.on("newListener", updateSoon).on("removeListener", update);
+  if (!isInstalled) {
+    process.on("newListener", updateSoon).on("removeListener", update);
+    process.on("beforeExit", receiveHeldSignal);
+  }
   isInstalled = true;
   SIGNALS.forEach(update);
 }

@@ -51,7 +51,8 @@ impl Node {
     }
 }
 
-/// Runs until a signal has been delivered, or all nodes are closed.
+/// Runs until a signal has been delivered, or all nodes are closed. It keeps the lock until the
+/// delivery, which [`Node::withdraw_on_signals`] must wait for.
 fn serve() {
     loop {
         thread::park_timeout(REVIEW_INTERVAL);
