@@ -143,8 +143,9 @@ pub extern "C" fn gossip_withdraw(node: gossip_node) -> gossip_status {
 /// it restores the handler and sends the signal again. The default action, an ignored signal, a
 /// handler with SA_RESETHAND and sigwait do not change. Does nothing on Windows.
 ///
-/// A call during that withdrawal returns after the signal has been sent again. So a program that
-/// ends when its jobs stop can repeat the call before it exits, and does not miss the signal.
+/// Schedules stop at once. Leader jobs stop after the signal has been sent again, because a program
+/// may end when they return. A call during the withdrawal also returns only then, so a program
+/// that ends with its schedules or endpoints can repeat the call before it exits.
 ///
 /// flags: GOSSIP_SIGNALS_INTERRUPT or 0. GOSSIP_ERR_NO_RESOURCES if no thread can start.
 #[unsafe(no_mangle)]

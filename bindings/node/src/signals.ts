@@ -67,9 +67,9 @@ export function withdrawOnSignals(node: Node): void {
 const holdSignals = (node: Node): void =>
   c.gossip_withdraw_on_signals(node.handle, k.SIGNALS_INTERRUPT);
 
-// The library stops jobs and withdraws endpoints while it holds a signal, which can leave the event
-// loop empty. The process would then exit without running the signal's listeners, or the signal
-// would kill it in the middle of its exit, before the node has left.
+// The library stops schedules and withdraws endpoints while it holds a signal, which can leave the
+// event loop empty. The process would then exit without running the signal's listeners, or the
+// signal would kill it in the middle of its exit, before the node has left.
 function receiveHeldSignal(): void {
   isInLastTurn = !isInLastTurn && serving.size > 0;
   if (!isInLastTurn) return;

@@ -225,6 +225,26 @@ time.sleep(60)
 
 
 @posix
+def test_handler_runs_before_a_leader_job_returns(node):
+    code = """
+signal.signal(signal.SIGTERM, lambda *_: print("handler"))
+def work(lead):
+    signal.raise_signal(signal.SIGTERM)
+    lead.wait_end()
+with join() as member:
+    # The library holds the signal for longer if it has an endpoint to withdraw.
+    member.register_service("web", "a")
+    while not member.get_own("service:web"):
+        time.sleep(0.01)
+    member.run_as_leader("job", work, quorum=0)
+    print("returned")
+"""
+    child = program(JOIN + code, node.setting("cluster"), node.address)
+    assert ending(child) == (0, "handler\nreturned\n", "")
+    assert ended_as(node) == MemberStatus.LEFT
+
+
+@posix
 def test_sigterm_still_restarts_system_calls(node):
     code = """
 import ctypes

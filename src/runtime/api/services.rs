@@ -194,7 +194,7 @@ impl Node {
     }
 
     /// Waits until no client is about to connect to the withdrawn endpoints.
-    fn await_clients(&self, withdrawals: &[Withdrawal]) {
+    pub(super) fn await_clients(&self, withdrawals: &[Withdrawal]) {
         let latest = withdrawals.iter().filter_map(|it| Some((it.seq?, it.at))).max();
         let Some((seq, withdrawn_at)) = latest.filter(|_| !worker::serves_nodes()) else { return };
         let left = || (withdrawn_at + WITHDRAWAL_TIMEOUT).since(clock::now());

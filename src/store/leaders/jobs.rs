@@ -144,6 +144,13 @@ impl Store {
         self.awaits_jobs()
     }
 
+    /// Starts no further scheduled run. One that has started continues.
+    pub(crate) fn stop_schedules(&self) {
+        for seat in self.all_seats().iter().filter(|seat| seat.scheduler.is_some()) {
+            self.stop_job(seat);
+        }
+    }
+
     /// Whether work that [`Store::stop_jobs`] has cancelled is still running.
     pub(super) fn awaits_jobs(&self) -> bool {
         self.all_seats().iter().any(|seat| seat.state.lock().work.is_awaited())

@@ -76,8 +76,8 @@ def join(name: str, /, *, wait: bool = True, **settings: Unpack[Settings]) -> No
     Raises :class:`TimeoutError` with the reason if the node is not synced within 15 s. With
     ``wait=False``, it returns at once, and the node keeps trying.
 
-    At SIGTERM, the node first withdraws its endpoints and stops its jobs, and then passes the
-    signal to the web server's handler. Without a handler, it acts as :func:`leave_on_signals`.
+    At SIGTERM, the node first withdraws its endpoints. It then passes the signal to the web
+    server's handler, and stops its jobs. Without a handler, it acts as :func:`leave_on_signals`.
     """
     if "cluster" in settings:
         raise TypeError("join takes the cluster's name as its first argument")

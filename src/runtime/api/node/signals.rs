@@ -13,7 +13,7 @@ use crate::lock::Mutex;
 use crate::runtime::api::background;
 use crate::runtime::api::handles::Handles;
 use crate::runtime::host::fork::PerProcess;
-use crate::runtime::host::{panics, signal_delay, signals};
+use crate::runtime::host::{clock, panics, signal_delay, signals};
 
 /// Interval at which the library looks for a handler that has replaced its wrapper. A worker's
 /// server can install one after the endpoint was published, because its master has opened the port.
@@ -29,7 +29,7 @@ struct Serving {
 static SERVING: PerProcess<Mutex<Serving>> = PerProcess::new();
 
 impl Node {
-    /// Makes SIGTERM, and SIGINT if `includes_interrupt`, wait for [`Node::withdraw`].
+    /// Makes SIGTERM, and SIGINT if `includes_interrupt`, wait until the endpoints are withdrawn.
     pub(crate) fn withdraw_on_signals(&self, includes_interrupt: bool) -> Result<()> {
         self.open_shared()?;
         if cfg!(not(unix)) {
@@ -64,7 +64,10 @@ fn serve() {
             let nodes: Vec<Node> = handles.map(|handles| Node { handles }).collect();
             // Whatever happens, the application must get its signal.
             let _ = panics::caught(|| withdraw(&nodes));
-            return signal_delay::release();
+            signal_delay::release();
+            // Only now, because a program may end when its job returns. The signal would then miss
+            // its handler, or interrupt the departure.
+            return nodes.iter().for_each(|node| _ = node.stop_jobs(Some(Duration::ZERO)));
         }
         signal_delay::review();
     }
@@ -72,7 +75,13 @@ fn serve() {
 
 /// Withdraws all nodes first, so that their waits for the clients overlap.
 fn withdraw(nodes: &[Node]) {
-    nodes.iter().for_each(|node| _ = node.stop_jobs(Some(Duration::ZERO)));
-    // A node that has ended has nothing to withdraw.
-    nodes.iter().for_each(|node| _ = node.withdraw());
+    let start = |node: &Node| {
+        // A node that has ended has nothing to withdraw.
+        let Ok(store) = node.store() else { return Vec::new() };
+        let withdrawals = store.withdraw_services(clock::now());
+        store.stop_schedules();
+        withdrawals
+    };
+    let started: Vec<_> = nodes.iter().map(start).collect();
+    nodes.iter().zip(&started).for_each(|(node, withdrawals)| node.await_clients(withdrawals));
 }
