@@ -1178,7 +1178,7 @@ func gossip_withdraw(node nodeID) error {
 	return failure(&result)
 }
 
-// Makes the library call gossip_withdraw at SIGTERM, before your signal handler runs.
+// Withdraws the node's endpoints at SIGTERM, before your signal handler runs.
 func gossip_withdraw_on_signals(node nodeID, flags uint32) error {
 	result := C.shim_withdraw_on_signals(node.c(), C.uint32_t(flags))
 	return failure(&result)

@@ -137,15 +137,15 @@ pub extern "C" fn gossip_withdraw(node: gossip_node) -> gossip_status {
     guard(|| handle::get::<NodeObject>(node.id)?.node.withdraw())
 }
 
-/// Makes the library call gossip_withdraw at SIGTERM, before your signal handler runs.
+/// Withdraws the node's endpoints at SIGTERM, before your signal handler runs.
 ///
 /// It wraps the handler that is installed now or later, and keeps its flags. After the withdrawal,
 /// it restores the handler and sends the signal again. The default action, an ignored signal, a
 /// handler with SA_RESETHAND and sigwait do not change. Does nothing on Windows.
 ///
-/// Schedules stop at once. Leader jobs stop after the signal has been sent again, because a program
-/// may end when they return. A call during the withdrawal also returns only then, so a program
-/// that ends with its schedules or endpoints can repeat the call before it exits.
+/// No term or scheduled run starts meanwhile. Jobs stop, as in gossip_withdraw, after the signal
+/// has been sent again, because a program may end when they return. A call during the withdrawal
+/// also returns only then, so a program can repeat it to receive the signal before it exits.
 ///
 /// flags: GOSSIP_SIGNALS_INTERRUPT or 0. GOSSIP_ERR_NO_RESOURCES if no thread can start.
 #[unsafe(no_mangle)]

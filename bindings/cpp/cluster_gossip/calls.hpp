@@ -1227,7 +1227,7 @@ gossip_withdraw(gossip_node node) {
     return {};
 }
 
-/// Makes the library call gossip_withdraw at SIGTERM, before your signal handler runs.
+/// Withdraws the node's endpoints at SIGTERM, before your signal handler runs.
 inline result<void>
 gossip_withdraw_on_signals(gossip_node node, std::uint32_t flags) {
     const auto status = CLUSTER_GOSSIP_C(gossip_withdraw_on_signals)(node, flags);

@@ -42,7 +42,7 @@ public:
     /// Opens a node for a service, and waits until it is synced with the named cluster. The node
     /// reads the CLUSTER_GOSSIP_* variables and then the overrides. It prints its warnings
     /// to standard error. GOSSIP_ERR_TIMEOUT says why it is not synced after 15 s. If the program
-    /// has a handler for SIGTERM, it gets the signal after try_withdraw.
+    /// has a handler for SIGTERM, it gets the signal after the endpoints are withdrawn.
     static result<node> try_join(std::string_view cluster,
                                  const std::vector<name_and_value> &overrides = {}) {
         const auto settings = join_settings(cluster, overrides);

@@ -93,9 +93,9 @@ function withdrawOnSignals(node) {
     holdSignals(node);
 }
 const holdSignals = (node) => c.gossip_withdraw_on_signals(node.handle, k.SIGNALS_INTERRUPT);
-// The library stops schedules and withdraws endpoints while it holds a signal, which can leave the
-// event loop empty. The process would then exit without running the signal's listeners, or the
-// signal would kill it in the middle of its exit, before the node has left.
+// A signal ends registrations and jobs, which can leave the event loop empty before it has read the
+// signal. The process would then exit without running the signal's listeners, or the signal would
+// kill it in the middle of its exit, before the node has left.
 function receiveHeldSignal() {
     isInLastTurn = !isInLastTurn && serving.size > 0;
     if (!isInLastTurn)
@@ -103,7 +103,8 @@ function receiveHeldSignal() {
     // This call returns only after the library has sent a held signal again.
     for (const node of serving)
         (0, errors_1.attempt)(() => holdSignals(node), "FAILED");
-    (0, node_timers_1.setImmediate)(() => { });
+    // The inner callback runs only if the program has found new work during this turn.
+    (0, node_timers_1.setImmediate)(() => (0, node_timers_1.setImmediate)(() => (isInLastTurn = false)).unref());
 }
 function install() {
     if (!isInstalled) {

@@ -67,15 +67,16 @@ export function withdrawOnSignals(node: Node): void {
 const holdSignals = (node: Node): void =>
   c.gossip_withdraw_on_signals(node.handle, k.SIGNALS_INTERRUPT);
 
-// The library stops schedules and withdraws endpoints while it holds a signal, which can leave the
-// event loop empty. The process would then exit without running the signal's listeners, or the
-// signal would kill it in the middle of its exit, before the node has left.
+// A signal ends registrations and jobs, which can leave the event loop empty before it has read the
+// signal. The process would then exit without running the signal's listeners, or the signal would
+// kill it in the middle of its exit, before the node has left.
 function receiveHeldSignal(): void {
   isInLastTurn = !isInLastTurn && serving.size > 0;
   if (!isInLastTurn) return;
   // This call returns only after the library has sent a held signal again.
   for (const node of serving) attempt(() => holdSignals(node), "FAILED");
-  setImmediate(() => {});
+  // The inner callback runs only if the program has found new work during this turn.
+  setImmediate(() => setImmediate(() => (isInLastTurn = false)).unref());
 }
 
 function install(): void {

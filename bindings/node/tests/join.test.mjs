@@ -86,23 +86,28 @@ slowTest(
   },
 );
 
-// The signal stops the schedule, which leaves the event loop empty. The endpoint makes the library
-// hold the signal for longer. It bypasses `registerService`, whose timer would keep the loop alive.
+// The library holds the signal while it withdraws the endpoint. The program bypasses
+// `registerService`, whose timer would keep the event loop alive for most of that time.
 const CALLS = createRequire(PACKAGE).resolve("./generated/calls");
-const STOPS_BEFORE_THE_SIGNAL = `const calls = require(${JSON.stringify(CALLS)});
+const IDLE_DURING_SIGNAL = `const calls = require(${JSON.stringify(CALLS)});
   calls.gossip_service_register(node.handle, "web", "endpoint", 0);
   while (!node.getOwn("service:web")) await sleep(10);
-  node.schedule("job", "1h", () => {});
   raise("SIGTERM");`;
 
-test("a signal that stops the last job still ends the process", options, async (t) => {
-  assert.deepEqual(await run(t, STOPS_BEFORE_THE_SIGNAL), ["SIGTERM", ""]);
+test("a held signal ends a process whose event loop is empty", options, async (t) => {
+  assert.deepEqual(await run(t, IDLE_DURING_SIGNAL), ["SIGTERM", ""]);
 });
 
-test("a signal that stops the last job reaches the program's listener", options, async (t) => {
-  const code = `process.on("SIGTERM", () => console.log("cleaned up")); ${STOPS_BEFORE_THE_SIGNAL}`;
-  assert.deepEqual(await run(t, code), [0, "cleaned up\n"]);
-});
+for (const [when, prelude] of [
+  ["is empty", ""],
+  ["is empty for the second time", `await once(process, "beforeExit");`],
+]) {
+  test(`a held signal reaches its listener if the event loop ${when}`, options, async (t) => {
+    const listen = `process.on("SIGTERM", () => console.log("cleaned up"));`;
+    const code = `${listen} ${prelude} await sleep(50); ${IDLE_DURING_SIGNAL}`;
+    assert.deepEqual(await run(t, code), [0, "cleaned up\n"]);
+  });
+}
 
 test("a signal ends a service that has no code for a shutdown", options, async (t) => {
   const code = `node.registerService("web", "endpoint"); setInterval(() => raise("SIGHUP"), 10);`;

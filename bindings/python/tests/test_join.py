@@ -245,6 +245,23 @@ with join() as member:
 
 
 @posix
+def test_job_takes_no_term_while_the_signal_is_held(node):
+    code = """
+signal.signal(signal.SIGTERM, lambda *_: None)
+with join() as member:
+    job = member.leader_job("job", quorum=0)
+    member.register_service("web", "a")
+    job.run(lambda _: print("work"))
+"""
+    with node.leading("job", quorum=0):
+        child = program(JOIN + code, node.setting("cluster"), node.address)
+        until("the endpoint is published", node.service("web").endpoints)
+        child.terminate()
+        until("the endpoint is withdrawn", lambda: not node.get("child", "service:web"))
+    assert ending(child) == (0, "", "")
+
+
+@posix
 def test_sigterm_still_restarts_system_calls(node):
     code = """
 import ctypes

@@ -20,7 +20,8 @@ impl Node {
     ///
     /// The log goes to `tracing`. Without a subscriber, warnings go to standard error.
     ///
-    /// If the program has a handler for SIGTERM, it gets the signal after [`Node::withdraw`].
+    /// If the program has a handler for SIGTERM, it gets the signal after the endpoints are
+    /// withdrawn. The jobs stop then.
     ///
     /// ```no_run
     /// let node = cluster_gossip::Node::join("shop")?;

@@ -144,11 +144,12 @@ impl Store {
         self.awaits_jobs()
     }
 
-    /// Starts no further scheduled run. One that has started continues.
-    pub(crate) fn stop_schedules(&self) {
-        for seat in self.all_seats().iter().filter(|seat| seat.scheduler.is_some()) {
-            self.stop_job(seat);
+    /// Keeps all jobs from starting a term or a slot, without ending them or their work.
+    pub(crate) fn wind_down_jobs(&self) {
+        for seat in self.all_seats() {
+            seat.state.lock().work.is_winding_down = true;
         }
+        self.on_intent_changed();
     }
 
     /// Whether work that [`Store::stop_jobs`] has cancelled is still running.

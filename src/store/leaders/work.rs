@@ -101,6 +101,8 @@ pub(super) struct Work {
     pub is_stopped: bool,
     /// It was told so because the node is about to leave.
     pub is_node_stopping: bool,
+    /// The job is about to be stopped. Running work continues, but no term or slot starts.
+    pub is_winding_down: bool,
     /// The candidacy ends without a sign that the work has stopped.
     pub is_abandoned: bool,
     /// Leaving does not wait for the running work, because that work is what leaves.
@@ -145,6 +147,7 @@ impl Work {
             let is_busy = self.running.is_some()
                 || self.stalled.is_some()
                 || self.is_over()
+                || self.is_winding_down
                 || self.heartbeat.is_blocked(now);
             return match is_busy {
                 true => Intent::Abstain("its application is not ready for a new term"),
@@ -212,7 +215,7 @@ impl Work {
 
     /// Whether a slot can be offered in a term that the engine holds.
     pub(super) fn is_idle(&self, term: u64) -> bool {
-        self.may_use(term) && self.attempt.is_none() && self.running.is_none()
+        self.takes_work(term) && self.attempt.is_none() && self.running.is_none()
     }
 
     pub(super) fn offer(&mut self, now: Time, term: u64, offer: Offer) {
@@ -235,7 +238,11 @@ impl Work {
     /// Whether work may start in a term that the engine holds.
     pub(super) fn may_start(&self, term: u64) -> bool {
         let is_due = || self.offered().is_some_and(|attempt| attempt.term == term);
-        self.may_use(term) && (!self.is_scheduled || is_due())
+        self.takes_work(term) && (!self.is_scheduled || is_due())
+    }
+
+    fn takes_work(&self, term: u64) -> bool {
+        self.may_use(term) && !self.is_winding_down
     }
 
     /// Whether work may go on in a term that the engine holds. Stopping a schedule does not cancel

@@ -1091,7 +1091,7 @@ namespace ClusterGossip.Interop
         }
 
         /// <summary>
-        /// Makes the library call gossip_withdraw at SIGTERM, before your signal handler runs.
+        /// Withdraws the node's endpoints at SIGTERM, before your signal handler runs.
         /// </summary>
         internal static void gossip_withdraw_on_signals(Node node, uint flags)
         {

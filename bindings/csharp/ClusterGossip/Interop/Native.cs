@@ -1506,7 +1506,7 @@ namespace ClusterGossip.Interop
         internal static extern int gossip_withdraw(ulong node);
 
         /// <summary>
-        /// Makes the library call gossip_withdraw at SIGTERM, before your signal handler runs.
+        /// Withdraws the node's endpoints at SIGTERM, before your signal handler runs.
         /// </summary>
         [DllImport(Library, CallingConvention = CallingConvention.Cdecl, ExactSpelling = true)]
         internal static extern int gossip_withdraw_on_signals(ulong node, uint flags);

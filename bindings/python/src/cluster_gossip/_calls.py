@@ -1904,7 +1904,7 @@ def gossip_withdraw(node: Id) -> None:
         raise _marshal.error(status)
 
 
-# Makes the library call gossip_withdraw at SIGTERM, before your signal handler runs.
+# Withdraws the node's endpoints at SIGTERM, before your signal handler runs.
 def gossip_withdraw_on_signals(node: Id, flags: int) -> None:
     library = load()
     if type(flags) is not int or not 0 <= flags < 1 << 30:

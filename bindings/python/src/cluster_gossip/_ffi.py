@@ -682,7 +682,7 @@ FUNCTIONS: Dict[str, Tuple[Any, Tuple[Any, ...]]] = {
     "gossip_service_withdraw": (c_int32, (c_uint64,)),
     # Begins an orderly shutdown.
     "gossip_withdraw": (c_int32, (c_uint64,)),
-    # Makes the library call gossip_withdraw at SIGTERM, before your signal handler runs.
+    # Withdraws the node's endpoints at SIGTERM, before your signal handler runs.
     "gossip_withdraw_on_signals": (c_int32, (c_uint64, c_uint32)),
     # Reads the next of a service's endpoints, in turn.
     "gossip_service_pick": (c_int32, (c_uint64, c_char_p, c_size_t, POINTER(c_void_p))),

@@ -78,9 +78,8 @@ fn withdraw(nodes: &[Node]) {
     let start = |node: &Node| {
         // A node that has ended has nothing to withdraw.
         let Ok(store) = node.store() else { return Vec::new() };
-        let withdrawals = store.withdraw_services(clock::now());
-        store.stop_schedules();
-        withdrawals
+        store.wind_down_jobs();
+        store.withdraw_services(clock::now())
     };
     let started: Vec<_> = nodes.iter().map(start).collect();
     nodes.iter().zip(&started).for_each(|(node, withdrawals)| node.await_clients(withdrawals));
