@@ -86,13 +86,14 @@ slowTest(
   },
 );
 
-// The library holds the signal while it withdraws the endpoint. The program bypasses
-// `registerService`, whose timer would keep the event loop alive for most of that time.
+// The event loop becomes empty once the withdrawal has begun, while the library holds the signal.
+// The program bypasses `registerService`, whose timer would keep the loop alive for longer.
 const CALLS = createRequire(PACKAGE).resolve("./generated/calls");
 const IDLE_DURING_SIGNAL = `const calls = require(${JSON.stringify(CALLS)});
   calls.gossip_service_register(node.handle, "web", "endpoint", 0);
   while (!node.getOwn("service:web")) await sleep(10);
-  raise("SIGTERM");`;
+  raise("SIGTERM");
+  while (node.getOwn("service:web"));`;
 
 test("a held signal ends a process whose event loop is empty", options, async (t) => {
   assert.deepEqual(await run(t, IDLE_DURING_SIGNAL), ["SIGTERM", ""]);
