@@ -103,6 +103,8 @@ pub struct Store {
     roster: Mutex<roster::Shown>,
     /// The candidacies of this node.
     seats: Mutex<Vec<Arc<leaders::Seat>>>,
+    /// Set from [`Store::wind_down_jobs`] until [`Store::stop_jobs`], for the jobs added meanwhile.
+    are_jobs_winding_down: AtomicBool,
     services: services::Services,
     drain: drains::Applied,
     shared: shared::Shared,
@@ -161,6 +163,7 @@ impl Store {
             goals: Mutex::default(),
             roster: Mutex::default(),
             seats: Mutex::default(),
+            are_jobs_winding_down: AtomicBool::new(false),
             services: services::Services::default(),
             drain: drains::Applied::default(),
             shared: shared::Shared::default(),

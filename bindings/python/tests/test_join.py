@@ -262,6 +262,30 @@ with join() as member:
 
 
 @posix
+def test_job_added_while_the_signal_is_held_takes_no_term(node):
+    code = """
+seen = []
+signal.signal(signal.SIGTERM, lambda *_: seen.append(1))
+def work(_):
+    # A slow program may add the job after the signal was delivered, and that job may run.
+    if not seen:
+        print("work")
+    job.stop()
+with join() as member:
+    member.register_service("web", "a")
+    while not member.get_own("service:web"):
+        time.sleep(0.001)
+    signal.raise_signal(signal.SIGTERM)
+    while member.get_own("service:web"):
+        time.sleep(0.001)
+    job = member.leader_job("job", quorum=0)
+    job.run(work)
+"""
+    child = program(JOIN + code, node.setting("cluster"), node.address)
+    assert ending(child) == (0, "", "")
+
+
+@posix
 def test_sigterm_still_restarts_system_calls(node):
     code = """
 import ctypes

@@ -1,6 +1,7 @@
 //! Hands terms to the application's work, and tells the engine when that work starts and stops.
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use crate::error::{Error, Result, Status, shown};
 use crate::model::HEALTH_TTL;
@@ -137,6 +138,7 @@ impl Store {
 
     /// Stops all jobs. Returns whether any work is still running that the node must wait for.
     pub(crate) fn stop_jobs(&self) -> bool {
+        self.are_jobs_winding_down.store(false, Ordering::SeqCst);
         for seat in self.all_seats() {
             seat.state.lock().work.is_node_stopping = true;
             self.stop_job(&seat);
@@ -146,10 +148,14 @@ impl Store {
 
     /// Keeps all jobs from starting a term or a slot, without ending them or their work.
     pub(crate) fn wind_down_jobs(&self) {
-        for seat in self.all_seats() {
-            seat.state.lock().work.is_winding_down = true;
-        }
+        self.are_jobs_winding_down.store(true, Ordering::SeqCst);
+        self.all_seats().iter().for_each(|seat| self.apply_wind_down(seat));
         self.on_intent_changed();
+    }
+
+    /// `seat` must be listed already, or [`Store::stop_jobs`] could miss it and it would never end.
+    pub(super) fn apply_wind_down(&self, seat: &Seat) {
+        seat.state.lock().work.is_winding_down |= self.are_jobs_winding_down.load(Ordering::SeqCst);
     }
 
     /// Whether work that [`Store::stop_jobs`] has cancelled is still running.

@@ -376,7 +376,8 @@ impl Store {
             self.news.add(News::CANDIDATES);
         }
         self.job_failures.forget_ended(&seat.name);
-        self.seats.lock().push(seat);
+        self.seats.lock().push(seat.clone());
+        self.apply_wind_down(&seat);
     }
 
     /// Whether the application may still work in a term.

@@ -67,7 +67,10 @@ fn serve() {
             signal_delay::release();
             // Only now, because a program may end when its job returns. The signal would then miss
             // its handler, or interrupt the departure.
-            return nodes.iter().for_each(|node| _ = node.stop_jobs(Some(Duration::ZERO)));
+            for node in &nodes {
+                let _ = panics::caught(|| node.stop_jobs(Some(Duration::ZERO)));
+            }
+            return;
         }
         signal_delay::review();
     }
