@@ -5,12 +5,20 @@ use cluster_gossip::{ErrorKind, Filter, Node, Value};
 use crate::alone::alone;
 use crate::node::{LONG, open, until};
 
+/// The number of the library's threads that have not exited.
 pub(crate) fn threads() -> usize {
     std::fs::read_dir("/proc/self/task")
         .unwrap()
-        .filter_map(|task| std::fs::read_to_string(task.ok()?.path().join("comm")).ok())
-        .filter(|name| name.starts_with("gossip-"))
+        .filter_map(|task| std::fs::read_to_string(task.ok()?.path().join("stat")).ok())
+        .filter(|stat| stat.contains(" (gossip-") && !is_exiting(stat))
         .count()
+}
+
+/// The kernel wakes the caller of `join` before it removes the thread from `/proc`, but after it
+/// has flagged the thread as exiting. `stat` has the format of proc_pid_stat(5).
+fn is_exiting(stat: &str) -> bool {
+    let flags = stat.rsplit_once(')').and_then(|(_, fields)| fields.split_whitespace().nth(6));
+    flags.unwrap().parse::<u32>().unwrap() & libc::PF_EXITING.cast_unsigned() != 0
 }
 
 fn descriptors() -> usize {
@@ -71,8 +79,7 @@ fn close_returns_when_the_threads_are_gone() {
             // A thread sets its name when it starts to run.
             until("two workers, tokio, keeper and dispatcher have started", || threads() == 5);
             nodes.iter().for_each(|node| node.close().unwrap());
-            // The kernel may list a joined thread for a moment.
-            until("all threads are gone", || threads() == 0);
+            assert_eq!(threads(), 0);
         }
     });
 }
@@ -105,13 +112,13 @@ fn a_forked_child_has_nodes_of_its_own_only() {
                 let forked = |result: Result<(), cluster_gossip::Error>| {
                     result.unwrap_err().kind() == ErrorKind::Forked
                 };
-                let all = forked(node.set("k", 1i64).map(drop))
-                    && forked(node.get("k").map(drop))
-                    && forked(node.wait_for_members(2, None))
-                    && forked(node.leave(None))
-                    && forked(subscription.end())
-                    && forked(node.close_nowait())
-                    && forked(node.close());
+                assert!(forked(node.set("k", 1i64).map(drop)));
+                assert!(forked(node.get("k").map(drop)));
+                assert!(forked(node.wait_for_members(2, None)));
+                assert!(forked(node.leave(None)));
+                assert!(forked(subscription.end()));
+                assert!(forked(node.close_nowait()));
+                assert!(forked(node.close()));
                 drop(changes);
                 drop(node);
                 let own = open(&[("cluster", "fork"), ("id", "child"), ("seeds", &address)]);
@@ -121,10 +128,10 @@ fn a_forked_child_has_nodes_of_its_own_only() {
                 until("the parent's answer", || own.value("parent", "answer").unwrap().is_some());
                 own.leave(Some(LONG)).unwrap();
                 own.close().unwrap();
-                all && threads() == 0
+                assert_eq!(threads(), 0);
             }));
             // SAFETY: ends the child at once.
-            unsafe { libc::_exit(if child.is_ok_and(|all| all) { 0 } else { 1 }) };
+            unsafe { libc::_exit(i32::from(child.is_err())) };
         }
         until("the child's value is read", || {
             node.value("child", "k").unwrap() == Some(Value::from("from the child"))
