@@ -95,6 +95,12 @@ def test_excerpt_shows_why_a_test_failed_and_the_end(passed_after):
     assert [shown.count(line) for line in ("early", "the reason", "the end")] == [0, 1, 1]
 
 
+def test_excerpt_shows_why_a_rust_test_failed():
+    passed = ["test b ... ok"] * 500
+    log = ["test a ... FAILED", *passed, "failures:", "---- a stdout ----", "the reason", *passed]
+    assert "the reason" in excerpt("\n".join(log))
+
+
 @pytest.mark.parametrize("level", Level)
 def test_table_names_only_existing_builds_tools_and_files(level):
     steps = table.steps(level)

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import re
+from itertools import chain
 from typing import NamedTuple
 
 from .counts import Counts, failures, total
@@ -41,7 +43,9 @@ def excerpt(text: str) -> list[str]:
     lines = text.splitlines()
     tail = max(len(lines) - TAIL_LINES, 0)
     named = set(failures(text))
-    first = next((n for n, line in enumerate(lines) if line in named), None)
+    # Rust prints the reasons in sections of their own, after all tests of the program have run.
+    reasons = (n for n, line in enumerate(lines) if re.fullmatch(r"---- \S+ stdout ----", line))
+    first = next(chain(reasons, (n for n, line in enumerate(lines) if line in named)), None)
     if first is None:
         return lines[tail:]
     # Go prints the reason above the line that names the test, other suites below it.
